@@ -7,7 +7,6 @@ use super::assessor::Assessor;
 use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::measured_server::MeasuredServer;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
-use crate::engine::mutate::prior_maxmemory::MaxmemoryValue;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::unread_config::format_arguments;
@@ -97,13 +96,6 @@ impl Assessor<'_, '_> {
 }
 
 impl AdoptedServer<'_> {
-    pub(super) fn allow_maxmemory(&self, assessment: &mut Assessment) {
-        if self.is_missing_maxmemory(assessment) {
-            let maxmemory = MaxmemoryValue { bytes: self.maxmemory, derived: None };
-            maxmemory.set_as_safe_fix(assessment, self.server, "`plimsoll adopt` chose it");
-        }
-    }
-
     /// Makes the fix of the missing limit safe, unless the measurement is in doubt.
     pub(super) fn allow_limit(&self, assessments: &mut [Assessment]) {
         for assessment in assessments {

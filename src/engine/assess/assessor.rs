@@ -5,7 +5,6 @@ use serde_json::Value;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::history::{ComparisonBase, History};
-use crate::engine::mutate::prior_maxmemory::PriorMaxmemory;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::json;
 use crate::patch::initial_limits::InitialLimits;
@@ -30,8 +29,6 @@ pub(crate) struct Assessor<'p, 'a> {
     pub(crate) history: History<'a>,
     /// The values that count as owned.
     pub(crate) owned: OwnedValueSource<'a>,
-    /// The prior maxmemory values, which a rollout must not lose.
-    pub(crate) prior_maxmemory: Option<&'a PriorMaxmemory<'a>>,
     pub(crate) capacity_check: CapacityCheck,
     pub(crate) rendering: Option<&'a RenderingFacts>,
     /// True if the governing Service can still be made headless.
@@ -75,7 +72,6 @@ impl<'p, 'a> Assessor<'p, 'a> {
             scope: Scope::All,
             history: History::created(None),
             owned: OwnedValueSource::ObjectMark,
-            prior_maxmemory: None,
             capacity_check: CapacityCheck::Unchecked,
             rendering: None,
             service_is_new: false,

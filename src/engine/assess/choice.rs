@@ -1,5 +1,7 @@
 //! Makes the choice of `bound` the fix of a missing maxmemory, and withholds other fixes for the same reasons.
 
+use serde_json::Value;
+
 use super::AssessedComponent;
 use super::adopted::AdoptedServer;
 use super::assessment::Assessment;
@@ -8,20 +10,28 @@ use super::measured::find_maxmemory_in_fix;
 use super::purpose::may_drop_data_of_misspelt_purpose;
 use super::withhold_reason::WithholdReason;
 use crate::engine::bound::{Bound, Earlier, Occasion, Past, Reason, Risks, ServerFacts, Vetoes, choose};
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::intent::is_opted_out;
+use crate::engine::resource::ComponentModel;
+use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::patch::Key;
 use crate::patch::ownership::MEMORY_LIMIT_PATH;
-use crate::policy::{Action, Mode, Replaces};
+use crate::policy::{Action, Mode, Policy, Replaces};
 use crate::purpose::Purpose;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
-    Context, Derived, DirectiveValue, Door, Existing, Fix, FixSideEffect, SettingGroup, ViolationRemark,
+    Context, Derived, DirectiveValue, Door, Edit, Existing, Fix, FixSideEffect, SettingGroup, ViolationRemark,
     setting_group_of_rule,
 };
 use crate::workload::Container;
 
 impl Assessor<'_, '_> {
+    /// Returns true if the servers of `resource` get a maxmemory for their limit without being adopted.
+    pub(crate) fn may_bound_old_data(&self, policy: &Policy, resource: &Value) -> bool {
+        self.history.has_only_volume && effective_maxmemory_derivation(policy, resource).existing == Existing::Raise
+    }
+
     /// Gives a fix its value, and withholds it for each reason that applies.
     pub(super) fn decide_fix(
         &self,
@@ -29,6 +39,9 @@ impl Assessor<'_, '_> {
         assessed: &AssessedComponent,
         adopted: &[AdoptedServer],
     ) {
+        if self.history.has_only_volume {
+            add_cost_for_old_data(assessment);
+        }
         let reasons = if let Some(server) = find_server_without_maxmemory(assessment, assessed) {
             let adopted = adopted.iter().find(|adopted| adopted.server.name == server.name);
             let adopted = adopted.map(|adopted| adopted.maxmemory);
@@ -124,6 +137,33 @@ impl Assessor<'_, '_> {
         !is_demanded || self.policies.effective_mode_of_policy(policy) != Mode::Enforce
     }
 
+    /// Marks a fix as safe if it restores a value that the server ran with, on the same data, before its workload was
+    /// deleted.
+    fn mark_fix_safe_if_value_ran_before_deletion(&self, assessment: &mut Assessment, component: &ComponentModel) {
+        let Some(previous) = self.history.find_container_before_deletion(component, &assessment.violation.subject)
+        else {
+            return;
+        };
+        if assessment.has_safe_fix() || assessment.withhold_reasons.contains(&WithholdReason::ContainerReadsRequest) {
+            return;
+        }
+        let ran_with_value = match assessment.fix_edits() {
+            [Edit::Directive { name, value, .. }] => {
+                let prior = previous.config.as_ref().map(|config| config.directive(name));
+                prior.is_some_and(|prior| prior.value().is_some_and(|prior| prior.value == *value))
+            }
+            [Edit::Set { value, .. }, ..]
+                if setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit) =>
+            {
+                previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= parse_quantity_as_bytes(value))
+            }
+            _ => false,
+        };
+        if ran_with_value {
+            assessment.mark_fix_as_safe();
+        }
+    }
+
     fn withhold_for_reason(&self, assessment: &mut Assessment, assessed: &AssessedComponent, reason: Reason) {
         if reason == Reason::RollbackRanWithout {
             assessment.add_withhold_reason(WithholdReason::ExistingData);
@@ -150,6 +190,16 @@ fn find_server_without_maxmemory<'a>(
         return None;
     }
     assessed.component.model.servers().find(|server| server.name == assessment.violation.subject)
+}
+
+/// Adds to a fix that writes maxmemory what happens if the volume holds more, and the way back.
+fn add_cost_for_old_data(assessment: &mut Assessment) {
+    if let [Edit::Directive { name, value, .. }] = assessment.fix_edits()
+        && name == MAXMEMORY
+        && let Some(maxmemory) = size::parse_redis_size(value)
+    {
+        assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::StartsFull { maxmemory }));
+    }
 }
 
 /// Replaces the rule's value, unless that is the chosen one.

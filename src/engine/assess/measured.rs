@@ -1,8 +1,7 @@
-//! Checks the first maxmemory of an adopted server against the data size that `plimsoll adopt` has measured.
+//! Reads the data size that `plimsoll adopt` has measured, and warns of a first maxmemory without one.
 
 use serde_json::Value;
 
-use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::bound::{Measured, find_maxmemory_and_limit};
 use crate::engine::resource::ComponentModel;
@@ -13,27 +12,6 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, has_no_maxmemory};
 
 impl Assessor<'_, '_> {
-    /// Withholds a first maxmemory that is below the measured data size.
-    pub(super) fn withhold_maxmemory_below_measured_data(
-        &self,
-        assessment: &mut Assessment,
-        resource: &Value,
-        component: &ComponentModel,
-    ) {
-        let Some((container, bytes)) = self.find_first_maxmemory_in_fix(&assessment.violation, component) else {
-            return;
-        };
-        let Some(measurement) = self.find_data_size_measurement(resource) else { return };
-        let Some(data) = measurement.data.get(container).filter(|data| **data > bytes) else { return };
-        let why = format!(
-            "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
-            size::format_mb_rounded_up(*data),
-            measurement.time.strftime("%Y-%m-%d"),
-            quote_for_shell(&component.model.object.namespace)
-        );
-        assessment.withhold_fix_as_risky(&why, false);
-    }
-
     /// Returns the size of the data in a running server that has had no maxmemory.
     pub(super) fn find_measured_data(
         &self,
@@ -59,7 +37,8 @@ impl Assessor<'_, '_> {
         let measurement = self.find_data_size_measurement(resource);
         let namespace = quote_for_shell(&old.model.object.namespace);
         let mut warnings = Vec::new();
-        for (container, bytes) in fixed.iter().filter_map(|finding| self.find_first_maxmemory_in_fix(finding, old)) {
+        let bounded = fixed.iter().filter_map(|violation| find_maxmemory_in_fix(violation));
+        for (container, bytes) in bounded.filter(|(container, _)| self.is_first_maxmemory(old, container)) {
             let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
                 Some(measurement) => match self.policies.now.and_then(|now| measurement.age_in_days_if_stale(now)) {
                     Some(days) => format!("its data was measured {days} days ago"),
@@ -94,15 +73,6 @@ impl Assessor<'_, '_> {
                 quote_for_shell(&old.model.object.namespace)
             )
         })
-    }
-
-    /// Returns the container's name and the maxmemory in bytes, if the fix gives a running server its first maxmemory.
-    fn find_first_maxmemory_in_fix<'f>(
-        &self,
-        finding: &'f Finding,
-        component: &ComponentModel,
-    ) -> Option<(&'f str, u64)> {
-        find_maxmemory_in_fix(finding).filter(|(container, _)| self.is_first_maxmemory(component, container))
     }
 
     fn is_first_maxmemory(&self, component: &ComponentModel, container: &str) -> bool {

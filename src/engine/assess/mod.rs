@@ -5,10 +5,8 @@ mod adopted;
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod choice;
-mod history;
 mod measured;
 mod next_findings;
-mod old_volume;
 pub(super) mod purpose;
 pub(super) mod withhold_reason;
 
@@ -19,12 +17,7 @@ use serde_json::Value;
 use self::assessment::Assessment;
 use self::assessor::Assessor;
 use self::next_findings::remark_on_findings_advice_would_cause;
-use self::purpose::{
-    adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings,
-    withhold_lossy_fix_if_purpose_misspelt,
-};
-use self::withhold_reason::WithholdReason;
-use super::bound::ASSERTS;
+use self::purpose::{adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings};
 use super::findings::evaluate::{Scope, evaluate_rules, new_unknown_fact_violation};
 use super::resource::{ComponentModel, Resource};
 use super::unread_config::list_overriding_maxmemory;
@@ -67,12 +60,14 @@ impl<'p> Assessor<'p, '_> {
         self.assess(Resource { object, components: &[ComponentModel::from_plain_workload(Arc::clone(model))] })
     }
 
-    /// Lists the findings on one component. Each step may override the earlier steps.
+    /// Lists the findings on one component.
     fn assess_component(&self, resource: Resource, component: &ComponentModel) -> Vec<Assessment<'p>> {
         let policy = self.policy_for_component(resource.object, component);
         let mut context = self.build_rule_context(resource.object, component);
-        let bounds_old_data = self.may_bound_old_data(policy, resource.object);
-        if bounds_old_data && component.model.servers().all(|server| server.memory.limit_bytes().is_some()) {
+        // A server that loads more than its maxmemory keeps every key unless it evicts, which `decide_fix` checks.
+        if self.may_bound_old_data(policy, resource.object)
+            && component.model.servers().all(|server| server.memory.limit_bytes().is_some())
+        {
             context.derivation.existing = Existing::AtRollout;
         }
         let purpose = self.find_component_purpose(policy, &context, resource.object, component);
@@ -85,26 +80,8 @@ impl<'p> Assessor<'p, '_> {
         }
         self.withhold_request_raises_for_running_pods(&mut assessments, resource.object, component);
         for assessment in &mut assessments {
-            if self.history.has_only_volume {
-                old_volume::add_cost_for_old_data(assessment);
-            }
-            let chosen = if ASSERTS { Some(assessment.clone()) } else { None };
-            for server in &adopted {
-                server.allow_maxmemory(assessment);
-            }
-            if bounds_old_data {
-                old_volume::withhold_eviction_without_consent(assessment, assessed.purpose.as_ref());
-            }
-            self.reassess_fix_for_data_loss_risk(assessment, &assessed);
-            // A rollback, an opt-out and the `delivery` setting are explicit choices, so they override the decisions of
-            // `adjust_fix_to_protect_data`.
-            self.withhold_fix_excluded_by_user_or_policy(assessment, &assessed);
-            if let Some(mut chosen) = chosen {
-                self.decide_fix(&mut chosen, &assessed, &adopted);
-                chosen.withhold_if_delivery_forbidden(&assessed.context.owned);
-                let [chosen, decided] = [chosen, assessment.clone()].map(|each| read_outcome(each, &assessed.context));
-                assert_eq!(chosen, decided, "bound::choose");
-            }
+            self.decide_fix(assessment, &assessed, &adopted);
+            assessment.withhold_if_delivery_forbidden(&assessed.context.owned);
         }
         for server in &adopted {
             server.withhold_limit_without_maxmemory(self, &mut assessments);
@@ -163,30 +140,6 @@ impl<'p> Assessor<'p, '_> {
             drop_findings_waived_by_purpose(&mut assessments, policy, purpose);
         }
         assessments
-    }
-
-    /// Withholds a fix that could lose data, and marks a fix as safe if the server has already run with its value.
-    fn reassess_fix_for_data_loss_risk(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
-        let AssessedComponent { resource, component, context, purpose, .. } = assessed;
-        self.withhold_maxmemory_below_measured_data(assessment, resource, component);
-        // A maxmemory that the server has already run with overrides a measurement.
-        if let Some(prior_maxmemory) = self.prior_maxmemory {
-            prior_maxmemory.restore_prior_maxmemory_through_fix(assessment, &component.model);
-        }
-        withhold_lossy_fix_if_purpose_misspelt(assessment, context, component.object(resource));
-        // A value that the server ran with before its workload was deleted clears all the risks found above.
-        self.mark_fix_safe_if_value_ran_before_deletion(assessment, component);
-        // This check comes last so that no step can undo it: eviction would drop the keys of a queue without any error.
-        if let Some(purpose) = purpose {
-            self.withhold_fix_that_starts_eviction(assessment, context, component, purpose);
-        }
-    }
-
-    /// Withholds a fix that a rollback, an opt-out or the policy's `delivery` setting excludes.
-    fn withhold_fix_excluded_by_user_or_policy(&self, assessment: &mut Assessment, assessed: &AssessedComponent) {
-        self.withhold_setting_absent_in_rollback_target(assessment);
-        self.withhold_if_opted_out(assessment, assessed.resource);
-        assessment.withhold_if_delivery_forbidden(&assessed.context.owned);
     }
 
     /// Checks the fixes of a plain workload against the namespace's capacity, and turns fixes with a forbidden delivery
@@ -254,17 +207,6 @@ impl<'p> Assessor<'p, '_> {
             run_rules,
         );
     }
-}
-
-/// Leaves out what nobody is shown: all risks but the last, and how to write an owned maxmemory by hand.
-fn read_outcome(mut assessment: Assessment, context: &Context) -> (Vec<WithholdReason>, crate::rules::Violation) {
-    let mut reasons = assessment.withhold_reasons.clone();
-    reasons.retain(|reason| !matches!(reason, WithholdReason::Risk(_)));
-    let is_owned = context.owned.contains(&assessment.violation.subject, "maxmemory");
-    if is_owned && let Some(fix) = &mut assessment.violation.fix {
-        fix.by_hand = None;
-    }
-    (reasons, assessment.into_violation())
 }
 
 /// Warns that a rollout loses the keys, in each piece of advice about a container or the Pod template.

@@ -47,35 +47,6 @@ impl Assessor<'_, '_> {
         }
     }
 
-    /// Withholds a first maxmemory that would make a queue or store evict keys. Also withholds that server's first
-    /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
-    pub(super) fn withhold_fix_that_starts_eviction(
-        &self,
-        assessment: &mut Assessment,
-        context: &Context,
-        component: &ComponentModel,
-        purpose: &KnownPurpose,
-    ) {
-        let Some(server) = component.model.servers().find(|server| server.name == assessment.violation.subject) else {
-            return;
-        };
-        if !would_maxmemory_start_eviction(purpose, server)
-            || !assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server))
-            || self.has_prior_or_owned_maxmemory(context, component, server)
-        {
-            return;
-        }
-        if assessment.is_fix_allowed_by_policy(self.policies) {
-            assessment.violation.purpose_source = Some(purpose.source);
-        }
-        if !find_evicting_maxmemory_policy(server)
-            .is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value))
-        {
-            assessment.violation.remarks.push(ViolationRemark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
-        }
-        assessment.withhold_fix_as_risky(&format!("this {} would evict keys", purpose.value), false);
-    }
-
     /// Returns true if a first maxmemory would make a queue or store evict keys. That also holds for the server's first
     /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
     pub(super) fn would_fix_start_eviction(
@@ -138,14 +109,6 @@ pub(super) fn adapt_costs_to_purpose(assessments: &mut [Assessment], scene: &Sce
                 *may_be_cache = !scene.purpose().is_some_and(KnownPurpose::is_queue_or_store);
             }
         }
-    }
-}
-
-/// Withholds a directive that drops data if the server's purpose annotation is misspelt, because the server may be a
-/// queue.
-pub(super) fn withhold_lossy_fix_if_purpose_misspelt(assessment: &mut Assessment, context: &Context, object: &Value) {
-    if may_drop_data_of_misspelt_purpose(assessment, context, object) {
-        assessment.withhold_fix_as_risky(&format!("its annotation {PURPOSE} names no purpose"), false);
     }
 }
 

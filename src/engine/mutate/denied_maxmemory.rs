@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::prior_maxmemory::PriorMaxmemory;
+use super::owned::BeforeRollout;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::bound::find_maxmemory_and_limit;
@@ -51,7 +51,7 @@ pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) 
 pub(super) fn keep_owned_maxmemory_over_denied_value(
     policies: &Policies,
     review: &Review,
-    prior_maxmemory: &PriorMaxmemory,
+    prior: &BeforeRollout,
     rollout: &mut Rollout,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
@@ -61,11 +61,8 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
         return warnings;
     }
     let Some(model) = surroundings.read_draft(&rollout.object) else { return warnings };
-    let assessor = Assessor {
-        policy: Some(prior_maxmemory.policy),
-        scope: Scope::Staged,
-        ..Assessor::new(policies, surroundings)
-    };
+    let assessor =
+        Assessor { policy: Some(prior.policy), scope: Scope::Staged, ..Assessor::new(policies, surroundings) };
     for assessment in find_excessive_external_maxmemory(&assessor, &rollout.object, &model) {
         let key = Key::directive(&assessment.violation.subject, MAXMEMORY);
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
@@ -75,7 +72,7 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
         {
             continue;
         }
-        let Some(chosen) = prior_maxmemory.choose_maxmemory_to_keep(rollout, &model, server) else { continue };
+        let Some(chosen) = prior.choose_maxmemory_to_keep(rollout, &model, server) else { continue };
         let (bytes, derived) = (chosen.bytes, chosen.origin(server));
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
         let kept = size::format_redis_size(bytes);

@@ -4,8 +4,7 @@
 
 use std::sync::Arc;
 
-use super::owned::is_owned_directive_no_longer_needed;
-use super::prior_maxmemory::PriorMaxmemory;
+use super::owned::{BeforeRollout, is_owned_directive_no_longer_needed};
 use super::unread_config::restore_directives_if_config_unreadable;
 use crate::engine::bound::find_maxmemory_and_limit;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, ObjectStates, Rollout};
@@ -17,12 +16,12 @@ use crate::workload::{Surroundings, Workload};
 /// Writes the owned values back into the rollout's object, and returns the model of the result.
 pub(super) fn restore_owned_values_and_read_model(
     rollout: &mut Rollout,
-    prior_maxmemory: &PriorMaxmemory,
+    prior: &BeforeRollout,
     states: &ObjectStates,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {
     let model_without_owned = surroundings.read_draft(&rollout.object);
-    if let Some(revision) = prior_maxmemory.rollback_revision {
+    if let Some(revision) = prior.rollback_revision {
         // A rollback gives up the memory limits and directives that its target revision ran without. A directive that
         // the user sets is excluded, so that its entry stays in the mark as waiting.
         let mut releasable = rollout.carried.entries.clone();
@@ -33,15 +32,14 @@ pub(super) fn restore_owned_values_and_read_model(
         });
         rollout.release_ownership(|key| releasable.contains_key(key) && revision.ran_without_setting(key));
     }
-    rollout.restore_owned_fields(prior_maxmemory.rollback_revision, &|container| {
+    rollout.restore_owned_fields(prior.rollback_revision, &|container| {
         Some(find_maxmemory_and_limit(model_without_owned.as_deref(), container)?.0)
     });
-    restore_directives_if_config_unreadable(prior_maxmemory, rollout, states, surroundings);
+    restore_directives_if_config_unreadable(prior, rollout, states, surroundings);
     let mut workload = surroundings.read_draft(&rollout.object)?;
-    let (saves, others): (Vec<_>, Vec<_>) =
-        list_directives_to_restore_except_maxmemory(rollout, prior_maxmemory, &workload)
-            .into_iter()
-            .partition(|directive| directive.key.path == SAVE);
+    let (saves, others): (Vec<_>, Vec<_>) = list_directives_to_restore_except_maxmemory(rollout, prior, &workload)
+        .into_iter()
+        .partition(|directive| directive.key.path == SAVE);
     // `save` is written first, because the derived maxmemory may depend on whether the server forks for snapshots.
     if !saves.is_empty() {
         write_directives(rollout, &workload, saves);
@@ -49,7 +47,7 @@ pub(super) fn restore_owned_values_and_read_model(
     }
     let mut directives = Vec::new();
     for server in workload.servers().filter(|server| has_no_maxmemory(server)) {
-        if let Some(kept) = prior_maxmemory.choose_maxmemory_to_keep(rollout, &workload, server) {
+        if let Some(kept) = prior.choose_maxmemory_to_keep(rollout, &workload, server) {
             let (key, value) = (Key::directive(&server.name, MAXMEMORY), size::format_redis_size(kept.bytes));
             directives.push(DirectiveToRestore { key, value, derived: kept.origin(server) });
         }
@@ -70,11 +68,11 @@ struct DirectiveToRestore {
 /// set.
 fn list_directives_to_restore_except_maxmemory(
     rollout: &Rollout,
-    prior_maxmemory: &PriorMaxmemory,
+    prior: &BeforeRollout,
     workload: &Workload,
 ) -> Vec<DirectiveToRestore> {
     let mut entries = rollout.carried.entries.clone();
-    entries.extend(prior_maxmemory.list_save_and_buffer_entries_of_rollback());
+    entries.extend(prior.list_save_and_buffer_entries_of_rollback());
     entries.retain(|key, entry| key.path != MAXMEMORY && entry.via.is_some());
     let mut directives = Vec::new();
     for (key, entry) in entries {

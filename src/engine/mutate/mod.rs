@@ -11,7 +11,6 @@ mod order;
 mod owned;
 pub(super) mod patched;
 pub(super) mod pod;
-pub(super) mod prior_maxmemory;
 mod record;
 mod resubmitted;
 pub(super) mod service;

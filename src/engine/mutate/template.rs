@@ -10,9 +10,8 @@ use super::default_limit::keep_limit_range_default_limits;
 use super::denied_maxmemory::keep_owned_maxmemory_over_denied_value;
 use super::kept::restore_owned_values_and_read_model;
 use super::order::{sort_pubsub_buffer_fix_first_after_maxmemory, warn_of_reordered_options};
-use super::owned::only_restores_owned_values;
+use super::owned::{BeforeRollout, only_restores_owned_values};
 use super::patched::Mutation;
-use super::prior_maxmemory::PriorMaxmemory;
 use super::record::build_rollout_record;
 use super::unread_config::{
     restore_directives_if_config_unreadable, restore_limits_if_maxmemory_unknown, write_adoption_if_config_unreadable,
@@ -103,13 +102,12 @@ fn patch_rollout<'p>(
     // The servers run with the settings of their last rollout, although their ConfigMap may have changed since.
     let at_rollout = component_at_last_rollout(review);
     let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
-    let prior_maxmemory = PriorMaxmemory {
+    let prior = BeforeRollout {
         policy,
         stored_workload: old.first().map(|old| &*old.model),
         is_stored_workload_uncertain: at_rollout.is_none()
             && old.iter().any(|old| !old.model.outside_facts().is_empty()),
         rollback_revision: revision.as_ref(),
-        is_marked: stored.is_some_and(MarkedObject::has_mark),
     };
 
     // Adding a value would turn an in-place update (OpenKruise) into a restart of the Pods.
@@ -118,22 +116,19 @@ fn patch_rollout<'p>(
         mode != Mode::Enforce || stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
-        warnings = keep_owned_maxmemory_over_denied_value(policies, review, &prior_maxmemory, &mut rollout);
+        warnings = keep_owned_maxmemory_over_denied_value(policies, review, &prior, &mut rollout);
     }
     if mode == Mode::Observe {
         warnings.clear();
     }
     if only_keeps_owned {
-        return Some(Mutation {
-            warnings,
-            ..keep_owned_values_without_fixes(policies, review, mode, prior_maxmemory, rollout)?
-        });
+        return Some(Mutation { warnings, ..keep_owned_values_without_fixes(policies, review, mode, prior, rollout)? });
     }
 
     // The next steps change the object and its owned values, so the model is read again after them.
-    add_waiting_directives(&mut rollout, review, &prior_maxmemory, &workload);
+    add_waiting_directives(&mut rollout, review, &prior, &workload);
     review.assessor(policies).restore_users_requests_if_over_capacity(&mut rollout, &workload);
-    restore_owned_values_before_fixes(policies, &prior_maxmemory, review, &mut rollout);
+    restore_owned_values_before_fixes(policies, &prior, review, &mut rollout);
     let model = reread_model_if_changed(workload, received, &rollout, review.surroundings);
 
     let owned = rollout.owned_values();
@@ -142,7 +137,6 @@ fn patch_rollout<'p>(
         scope: Scope::Patching,
         history: History { old_components: old, rollback_revision: revision.as_ref(), ..review.history() },
         owned: OwnedValueSource::InTemplate(&owned),
-        prior_maxmemory: stored.and(Some(&prior_maxmemory)),
         ..review.assessor(policies)
     };
     let mut mutation = apply_fixes(&assessor, review, model, rollout)?;
@@ -154,7 +148,7 @@ fn patch_rollout<'p>(
 /// configuration is unreadable. An opt-out keeps only a limit that the policy requires.
 fn restore_owned_values_before_fixes(
     policies: &Policies,
-    prior: &PriorMaxmemory,
+    prior: &BeforeRollout,
     review: &Review,
     rollout: &mut Rollout,
 ) {
@@ -198,7 +192,7 @@ fn keep_owned_values_without_fixes<'p>(
     policies: &Policies,
     review: &Review,
     mode: Mode,
-    mut prior_maxmemory: PriorMaxmemory,
+    mut prior: BeforeRollout,
     mut rollout: Rollout,
 ) -> Option<Mutation<'p>> {
     let is_opted_out = is_opted_out(&review.request.object);
@@ -206,32 +200,26 @@ fn keep_owned_values_without_fixes<'p>(
     let releases_request = review.lowers_request_for_pending_pod();
     rollout.release_ownership(|key| releases_all || (releases_request && key.path == MEMORY_REQUEST_PATH));
     if is_opted_out {
-        prior_maxmemory.rollback_revision = None;
+        prior.rollback_revision = None;
     }
     let states = received_and_stored_objects(review);
     // Adding a memory limit would turn an in-place update (OpenKruise) into a restart of the Pods.
     if !is_kruise_in_place_update(states.stored, &rollout.object) {
-        let staying = prior_maxmemory.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
+        let staying = prior.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
         keep_limit_range_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
     }
-    let model = restore_owned_values_and_read_model(&mut rollout, &prior_maxmemory, &states, review.surroundings);
+    let model = restore_owned_values_and_read_model(&mut rollout, &prior, &states, review.surroundings);
     write_mark_and_record(policies, &mut rollout, model.as_ref(), review)?;
     Some(Mutation::from_object_to_store(rollout.object))
 }
 
 /// Adds waiting entries for the directives that a running server may still get: directives that a new workload can't
 /// get until its configuration is readable, and directives that the target revision of a rollback owned.
-fn add_waiting_directives(
-    rollout: &mut Rollout,
-    review: &Review,
-    prior_maxmemory: &PriorMaxmemory,
-    workload: &Workload,
-) {
+fn add_waiting_directives(rollout: &mut Rollout, review: &Review, prior: &BeforeRollout, workload: &Workload) {
     if review.prior.lifecycle == Lifecycle::Creating {
-        rollout.waiting =
-            list_directives_awaiting_configuration(prior_maxmemory.policy, workload, review.surroundings.inventory);
+        rollout.waiting = list_directives_awaiting_configuration(prior.policy, workload, review.surroundings.inventory);
     }
-    for (key, entry) in prior_maxmemory.list_save_and_buffer_entries_of_rollback() {
+    for (key, entry) in prior.list_save_and_buffer_entries_of_rollback() {
         rollout.waiting.entries.entry(key).or_insert(entry);
     }
 }

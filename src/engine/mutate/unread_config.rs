@@ -1,22 +1,19 @@
 //! Keeps a server's bound through a rollout after which its configuration is unknown, so that no rule would write it.
 
-use super::owned::is_owned_directive_no_longer_needed;
-use super::prior_maxmemory::PriorMaxmemory;
+use super::owned::{BeforeRollout, is_owned_directive_no_longer_needed};
 use crate::engine::adoption::read_enforced_adoption;
-use crate::engine::bound::{
-    ASSERTS, Choice, KEPT, Occasion, Reason, ServerFacts, Source, choose, find_maxmemory_and_limit,
-};
+use crate::engine::bound::{Bound, Choice, KEPT, Occasion, Reason, ServerFacts, Source, choose};
 use crate::patch::ownership::{self, ObjectStates, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key};
-use crate::policy::{DeliveryMode, Policies, Policy};
+use crate::policy::{DeliveryMode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Derived, OutputBufferClass, has_no_maxmemory};
+use crate::rules::{Derived, OutputBufferClass};
 use crate::workload::{Config, Container, OptionAppendTarget, Role, Surroundings, Workload};
 
 /// Restores each owned directive whose effective value is unknown. A maxmemory is lowered to fit a new memory limit if
 /// necessary. A directive whose place no longer reaches the server moves to another place, if there is one.
 pub(super) fn restore_directives_if_config_unreadable(
-    prior: &PriorMaxmemory,
+    prior: &BeforeRollout,
     rollout: &mut Rollout,
     states: &ObjectStates,
     surroundings: Surroundings,
@@ -44,13 +41,13 @@ pub(super) fn restore_directives_if_config_unreadable(
         }
         let adjusted_value = match OutputBufferClass::from_directive_name(&key.path) {
             Some(buffer) => buffer.derive_directive_value(server).map(|(value, _)| value),
-            None => fit_maxmemory_to_limit(prior.policy, &workload, server, entry).filter(|_| key.path == MAXMEMORY),
+            None if key.path == MAXMEMORY => {
+                let chosen = choose_if_unread(prior, rollout, &workload, server, None).into_written();
+                let derived = chosen.filter(|chosen| chosen.source == Source::Derived);
+                derived.map(|derived| size::format_redis_size(derived.bytes))
+            }
+            None => None,
         };
-        if ASSERTS && key.path == MAXMEMORY {
-            let chosen = choose_if_unread(prior, rollout, &workload, server, None).into_written();
-            let derived = chosen.filter(|chosen| chosen.source == Source::Derived);
-            assert_eq!(derived.map(|derived| size::format_redis_size(derived.bytes)), adjusted_value, "bound::choose");
-        }
         if is_place_still_read(entry, server) || patch::starts_alike(&stored, &unpatched, &key.container) {
             rollout.restore(states, key, adjusted_value.as_deref());
         }
@@ -70,7 +67,7 @@ pub(super) fn restore_directives_if_config_unreadable(
 }
 
 fn choose_if_unread(
-    prior: &PriorMaxmemory,
+    prior: &BeforeRollout,
     rollout: &Rollout,
     workload: &Workload,
     server: &Container,
@@ -95,60 +92,27 @@ fn is_place_still_read(entry: &Entry, server: &Container) -> bool {
     }
 }
 
-/// Returns another maxmemory if the owned one does not suit the memory limit. It falls with the limit, and for a changed
-/// derivation only if the policy sets `override`. It rises only where it overrides nothing of the owner's.
-fn fit_maxmemory_to_limit(policy: &Policy, workload: &Workload, server: &Container, entry: &Entry) -> Option<String> {
-    let limit = server.memory.limit_bytes()?;
-    let (owned, derived) = (entry.maxmemory_bytes()?, policy.derivation.maxmemory_for(workload, server, limit)?);
-    let has_later_flags = server.config.as_ref().is_some_and(|config| config.later_flags.is_some());
-    if has_later_flags && entry.limit_bytes() < Some(limit) && owned < derived {
-        return Some(size::format_redis_size(derived));
-    }
-    if !policy.derivation.override_ && entry.limit_bytes().is_some_and(|previous_limit| previous_limit <= limit) {
-        return None;
-    }
-    if entry.limit_bytes() == Some(limit) && entry.derive == Some(policy.derivation.name()) {
-        return None; // An older Plimsoll release may have derived the value with a different formula.
-    }
-    (derived < owned).then(|| size::format_redis_size(derived))
-}
-
 /// Writes an adoption's maxmemory for each server whose configuration is unread.
 pub(super) fn write_adoption_if_config_unreadable(
     policies: &Policies,
-    prior: &PriorMaxmemory,
+    prior: &BeforeRollout,
     rollout: &mut Rollout,
     surroundings: Surroundings,
 ) {
     let Some(measurement) = read_enforced_adoption(policies, prior.policy, &rollout.object) else { return };
-    let (Some(old), Some(workload)) = (prior.stored_workload, surroundings.read_draft(&rollout.object)) else { return };
+    let (Some(_), Some(workload)) = (prior.stored_workload, surroundings.read_draft(&rollout.object)) else { return };
     for server in workload.servers().filter(|server| server.find_unread_source_of_maxmemory().is_some()) {
         let key = Key::directive(&server.name, MAXMEMORY);
         let limit = server.memory.most_bytes().or(measurement.limits.get(&server.name).copied());
         let adopted = measurement.maxmemory_for_next_pod(&server.name, limit, prior.policy.derivation.ratio);
-        if ASSERTS {
-            let choice = choose_if_unread(prior, rollout, &workload, server, adopted);
-            let is_open = adopted.is_some() && !rollout.carried.entries.contains_key(&key) && !prior.ran_without(&key);
-            let had_one = find_maxmemory_and_limit(Some(old), &server.name).is_some();
-            assert_eq!(choice.reasons == [Reason::OwnerHadOne], is_open && had_one, "bound::choose");
-            let had_none = old.servers().any(|old| old.name == server.name && has_no_maxmemory(old));
-            let is_written = is_open && !had_one && (had_none || !rollout.waiting.entries.contains_key(&key));
-            let chosen = choice.into_written().filter(|chosen| chosen.source == Source::Adopted);
-            assert_eq!(chosen.map(|chosen| chosen.bytes), if is_written { adopted } else { None }, "bound::choose");
-        }
-        let Some(bytes) = adopted.filter(|_| !rollout.carried.entries.contains_key(&key)) else { continue };
-        if prior.ran_without(&key) {
-            continue;
-        }
-        if find_maxmemory_and_limit(Some(old), &server.name).is_some() {
-            // The owner has had a maxmemory since the adoption, so the next Pods must not get the adopted one either.
+        let choice = choose_if_unread(prior, rollout, &workload, server, adopted);
+        if choice.reasons == [Reason::OwnerHadOne] {
+            // The next Pods must not get the adopted value either.
             rollout.waiting.entries.entry(key).or_insert_with(Entry::awaited);
-            continue;
-        }
-        let had_none = old.servers().any(|old| old.name == server.name && has_no_maxmemory(old));
-        if server.has_place_beside_unread_maxmemory() && (had_none || !rollout.waiting.entries.contains_key(&key)) {
-            let by = KEPT.to_owned();
-            let derived = limit.map(|limit| Derived { limit: size::format_quantity(limit), by });
+        } else if let Some(Bound { bytes, source: Source::Adopted, .. }) = choice.into_written()
+            && server.has_place_beside_unread_maxmemory()
+        {
+            let derived = limit.map(|limit| Derived { limit: size::format_quantity(limit), by: KEPT.to_owned() });
             add_directive(rollout, &workload, &key, &size::format_redis_size(bytes), derived.as_ref());
         }
     }
@@ -157,7 +121,7 @@ pub(super) fn write_adoption_if_config_unreadable(
 /// Restores the owned limit and request of each container that keeps its bound, or may be no server, while its maxmemory
 /// is unknown.
 pub(super) fn restore_limits_if_maxmemory_unknown(
-    prior: &PriorMaxmemory,
+    prior: &BeforeRollout,
     rollout: &mut Rollout,
     surroundings: Surroundings,
 ) {

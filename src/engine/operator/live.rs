@@ -8,7 +8,6 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::bound::find_maxmemory_and_limit;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
-use crate::engine::mutate::prior_maxmemory::{MaxmemoryValue, derive_maxmemory};
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::{Lookup, ObjectRef, quote_for_shell};
 use crate::operators::{ResourceField, find_operator_of_resource};
@@ -332,8 +331,9 @@ fn derive_maxmemory_per_component(
 ) -> Option<Vec<FieldWrite>> {
     let mut writes = Vec::new();
     for (_, component) in readers {
-        let MaxmemoryValue { bytes, derived } =
-            derive_maxmemory(derivation, &component.model, component.operator_generated_redis_server()?)?;
+        let server = component.operator_generated_redis_server()?;
+        let bytes = derivation.maxmemory_for(&component.model, server, server.memory.limit_bytes()?)?;
+        let derived = Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() });
         writes.push(FieldWrite { field: field.clone(), value: size::format_redis_size(bytes).into(), derived });
     }
     Some(writes)
