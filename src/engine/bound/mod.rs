@@ -18,10 +18,11 @@ pub(crate) use self::choice::{Bound, Choice, KEPT, Measured, Reason, Risks, Sour
 use self::fit::fit;
 pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory_and_limit};
 
-/// In a build with this variable, each step that still decides by itself asserts that [`choose`] agrees.
-pub(crate) const ASSERTS: bool = option_env!("PLIMSOLL_ASSERT_BOUND").is_some();
-
 /// The first line that applies gives the value. A veto then withholds it, whatever its source.
+///
+/// The limit is settled before, and without one nothing is derived. So a server gets no value if it is refused the
+/// default limit: its master or its dump may be larger, its eviction policy would wake, or its image is unknown. And it
+/// gets only the adopted value while a measurement that may no longer hold withholds the recorded limit.
 pub(crate) fn choose(server: &ServerFacts) -> Choice {
     let choice = match server.occasion {
         Occasion::Fix { proposed } => restore_rollback(server)
@@ -49,8 +50,6 @@ fn restore_rollback(server: &ServerFacts) -> Option<Choice> {
     Some(Choice::write(Bound { source: Source::Rollback, ..fit(server.past.rollback.as_ref()?, server) }))
 }
 
-/// The recorded limit comes first, and then the value is derived from it. So this one is written only while that limit
-/// is withheld, as when the measurement may no longer hold.
 fn adopt_unless_below_data(server: &ServerFacts) -> Option<Choice> {
     let bytes = server.adopted?;
     Some(Choice { reasons: Vec::from_iter(server.risks.find_data_above(bytes)), ..Choice::adopt(bytes) })

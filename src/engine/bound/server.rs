@@ -11,8 +11,6 @@ use crate::workload::{Container, Workload};
 pub(crate) struct ServerFacts {
     pub(crate) occasion: Occasion,
     pub(crate) derivation: Derivation,
-    /// The limit is settled first. A server gets no default one if its data comes from elsewhere, if a maxmemory would
-    /// wake its eviction, or if its image is unknown. Without a limit, nothing is derived.
     pub(crate) limit: Option<u64>,
     /// What the policy's formula gives for the limit.
     pub(crate) derived: Option<u64>,

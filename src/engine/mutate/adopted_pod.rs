@@ -4,11 +4,11 @@
 use serde_json::Value;
 
 use crate::engine::adoption::{PendingAdoption, read_enforced_adoption, takes_adopted_maxmemory};
-use crate::engine::bound::{ASSERTS, Earlier, Occasion, Past, ServerFacts, choose};
+use crate::engine::bound::{Earlier, Occasion, Past, ServerFacts, choose};
 use crate::engine::request::review::Review;
 use crate::patch::plan::read_short_image_name;
 use crate::patch::start_file::record_start_lines;
-use crate::patch::{self, Entry, Key, Mark, ownership};
+use crate::patch::{self, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Ratio, may_load_data_at_startup};
@@ -32,31 +32,15 @@ pub(super) fn add_adopted_maxmemory(
     let as_in_template = with_images_of_template(review, object).and_then(|pod| review.surroundings.read_draft(&pod));
     for server in as_in_template.as_deref().unwrap_or(pod).servers() {
         let limit = server.memory.most_bytes();
-        let mut bytes = measurement.maxmemory_for_next_pod(&server.name, limit, ratio);
-        // The limit is often the only field of an operator's resource that can give the server room.
-        if is_operators && !may_load_data_at_startup(pod, server) {
-            bytes = limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)).or(bytes);
-        }
         let key = Key::directive(&server.name, MAXMEMORY);
-        if ASSERTS {
-            let choice = choose(&ServerFacts {
-                occasion: Occasion::AdoptedPod {
-                    follows_limit: is_operators && !may_load_data_at_startup(pod, server),
-                },
-                derived: limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)),
-                adopted: measurement.maxmemory_for_next_pod(&server.name, limit, ratio),
-                past: Past { marked: written.entries.get(&key).and_then(Earlier::from_entry), ..Past::default() },
-                ..ServerFacts::default()
-            });
-            let in_template = written.entries.get(&key).and_then(Entry::maxmemory_bytes);
-            let expected = bytes.filter(|bytes| in_template <= Some(*bytes));
-            assert_eq!(choice.into_written().map(|chosen| chosen.bytes), expected, "bound::choose");
-        }
-        let Some(bytes) = bytes else { continue };
-        // A later rollout may have given the server more room than the adoption did.
-        if written.entries.get(&key).and_then(Entry::maxmemory_bytes) > Some(bytes) {
-            continue;
-        }
+        let choice = choose(&ServerFacts {
+            occasion: Occasion::AdoptedPod { follows_limit: is_operators && !may_load_data_at_startup(pod, server) },
+            derived: limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)),
+            adopted: measurement.maxmemory_for_next_pod(&server.name, limit, ratio),
+            past: Past { marked: written.entries.get(&key).and_then(Earlier::from_entry), ..Past::default() },
+            ..ServerFacts::default()
+        });
+        let Some(bytes) = choice.into_written().map(|chosen| chosen.bytes) else { continue };
         let value = size::format_redis_size(bytes);
         if takes_adopted_maxmemory(server, owner) {
             let renamed = with_images_of_template(review, object);

@@ -2,17 +2,13 @@
 //! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. A Pod of an adopted workload gets
 //! [its maxmemory](super::adopted_pod), an operator's Pod [its start value](super::operator_pod), and an autoscaled Pod
 //! [its limit](super::autoscaled_pod). Nothing else is changed, because that would conflict with the controller.
-//!
-//! If a server may load data at startup, its maxmemory is lowered no further than the allowed ratio demands. The server
-//! would refuse writes under a maxmemory below the size of that data, and users do not see the warnings for a Pod that a
-//! controller creates.
 
 use serde_json::Value;
 
 use super::adopted_pod::add_adopted_maxmemory;
 use super::autoscaled_pod::NewPod;
 use super::operator_pod::{start_value_lookup, with_start_value};
-use crate::engine::bound::{ASSERTS, Earlier, Occasion, ServerFacts, choose};
+use crate::engine::bound::{Earlier, Occasion, ServerFacts, choose};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
@@ -20,13 +16,9 @@ use crate::kubernetes::{Kind, Lookup};
 use crate::operators::find_owning_operator_resource;
 use crate::patch::{self, Entry, Key, Mark, ownership, plan};
 use crate::policy::{Mode, Policies, Target};
-use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
+use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
 use crate::workload::{Container, Workload};
-
-/// By default, an autoscaler requests this much more than a container uses, and never less than the minimum.
-const AUTOSCALER_MARGIN_PERCENT: u64 = 15;
-const AUTOSCALER_MINIMUM: u64 = 250 << 20;
 
 pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review: &Review) -> Verdict {
     let request = review.request;
@@ -48,13 +40,7 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
             Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
             None => find_server_with_changed_limit(pod, mark, key)?,
         };
-        let owned = mark.entries.get(key)?;
-        let bytes = choose_maxmemory_for_changed_limit(&new_pod, pod, server, owned);
-        if ASSERTS {
-            let chosen = choose(&read_facts(&new_pod, pod, server, owned)).into_written();
-            assert_eq!(chosen.map(|chosen| chosen.bytes), bytes, "bound::choose");
-        }
-        bytes.map(size::format_redis_size)
+        choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
     });
     let is_bounded = match find_owning_operator_resource(owner) {
         Some(resource) => {
@@ -130,7 +116,12 @@ fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key)
     (server.memory.limit_bytes()? != mark.entries.get(key)?.limit_bytes()?).then_some(server)
 }
 
-fn read_facts(new_pod: &NewPod, pod: &Workload, server: &Container, owned: &Entry) -> ServerFacts {
+fn choose_maxmemory_for_changed_limit(
+    new_pod: &NewPod,
+    pod: &Workload,
+    server: &Container,
+    owned: &Entry,
+) -> Option<u64> {
     let NewPod { review, policy, .. } = new_pod;
     let may_load_data = may_load_data_at_startup(pod, server);
     let mut requested = 0;
@@ -145,35 +136,5 @@ fn read_facts(new_pod: &NewPod, pod: &Workload, server: &Container, owned: &Entr
     let occasion = Occasion::ResizedPod { may_load_data, requested, in_template };
     let mut facts = ServerFacts::new(occasion, policy.derivation, pod, server);
     facts.past.marked = Earlier::from_entry(owned);
-    facts
-}
-
-fn choose_maxmemory_for_changed_limit(
-    new_pod: &NewPod,
-    pod: &Workload,
-    server: &Container,
-    owned: &Entry,
-) -> Option<u64> {
-    let NewPod { review, policy, .. } = new_pod;
-    let owned_maxmemory = owned.maxmemory_bytes()?;
-    let limit = server.memory.limit_bytes()?;
-    let derived = policy.derivation.maxmemory_for(pod, server, limit)?;
-    if !may_load_data_at_startup(pod, server) {
-        return Some(derived);
-    }
-    // A previous Pod may have had a higher maxmemory than the template sets. The memory request that the autoscaler
-    // chose covers the memory which that Pod used.
-    let used = match find_vertical_pod_autoscaler(&review.owners, &server.name, review.surroundings.inventory) {
-        Some(_) => {
-            server.memory.request.as_ref().map_or(limit, |request| request.bytes).min(max_data_bytes_under_limit(limit))
-        }
-        None => 0,
-    };
-    let highest = policy.derivation.ratio.of(limit) >> 20 << 20;
-    let written = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes());
-    let kept = derived.max(owned_maxmemory).max(written.unwrap_or(0));
-    // Under the template's limit, only a request that a full server can't explain points to more data.
-    let when_full = (memory_needed_without_fork(kept) / 100).saturating_mul(100 + AUTOSCALER_MARGIN_PERCENT);
-    let may_hold_more = Some(limit) > owned.limit_bytes() || used > when_full.max(AUTOSCALER_MINIMUM);
-    Some(if may_hold_more { kept.max(used) } else { kept }.min(highest))
+    Some(choose(&facts).into_written()?.bytes)
 }
