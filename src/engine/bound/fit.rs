@@ -23,7 +23,7 @@ pub(super) fn fit(earlier: &Earlier, server: &ServerFacts) -> Bound {
         }
         Occasion::ConfigMap { .. } => is_lower,
         Occasion::ResizedPod { may_load_data: false, .. } => true,
-        // It would refuse writes below the size of its data, and nobody sees a Pod's warnings. So only the ratio lowers it.
+        // Only the ratio lowers it: below its data it would refuse writes, and nobody sees a Pod's warnings.
         Occasion::ResizedPod { requested, in_template, .. } => {
             let least = derived.max(earlier.bytes).max(in_template);
             // Under the template's limit, only a request that a full server can't explain points to more data.

@@ -74,7 +74,7 @@ fn derive_unless_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Ch
     Some(Choice { value, reasons: Vec::from_iter(server.risks.find_first(proposed)) })
 }
 
-/// A waiting entry counts once the owner has removed their value. If they had taken it over, it has no value of its own.
+/// A waiting entry counts once the owner has removed their value. If they had taken it over, the entry has none.
 fn keep_owned(server: &ServerFacts) -> Option<Choice> {
     let past = &server.past;
     let is_kept = match past.ownership {

@@ -38,12 +38,12 @@ pub(crate) enum Occasion {
     /// A create or a rollout under `enforce`, or a finding of `check` or the audit. `proposed` is what the rule derives
     /// from the limit, raised to an owned value that still suits it; `None` if the rule has only advice.
     Fix { proposed: Option<u64> },
-    /// A rollout that adds nothing: under `warn` or `observe`, in place, or over a ConfigMap's value that would be denied.
+    /// A rollout under `warn` or `observe`, one in place, or one to a ConfigMap's value that would be denied.
     #[default]
     Keep,
     /// A rollout after which the configuration is unknown, so that no rule finds a maxmemory missing.
     Unread { has_later_flags: bool },
-    /// Under `delivery: configmap`. The line `keeps` its value outside `enforce`, and when it returns after the owner's.
+    /// Under `delivery: configmap`. A line `keeps` its value outside `enforce`, or if it returns after the owner's.
     ConfigMap { keeps: bool },
     /// A new Pod whose limit is not that of its template. An autoscaler has `requested` what the last Pod used.
     ResizedPod { may_load_data: bool, requested: u64, in_template: u64 },

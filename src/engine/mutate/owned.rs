@@ -16,7 +16,7 @@ pub(super) struct BeforeRollout<'a> {
     pub(super) policy: &'a Policy,
     /// The stored workload, with the settings of its last rollout.
     pub(super) stored_workload: Option<&'a Workload>,
-    /// True if it may differ from the running servers, because it reads a ConfigMap and its last rollout was not recorded.
+    /// True if it reads a ConfigMap and its last rollout was not recorded, so that its servers may differ.
     pub(super) is_stored_workload_uncertain: bool,
     pub(super) rollback_revision: Option<&'a EarlierRevision>,
 }

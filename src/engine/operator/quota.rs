@@ -128,10 +128,11 @@ impl Assessor<'_, '_> {
             component_objects.get(assessment.component_index)?,
             readers.iter().map(|(_, reader)| *reader),
         );
+        let old_components = self.history.old_components;
         let stored =
-            find_component(self.history.old_components, component.name()).and_then(ComponentModel::component).map(|old| {
+            find_component(old_components, component.name()).and_then(ComponentModel::component).map(|old| {
                 let old_readers =
-                    readers.iter().filter_map(|(_, reader)| find_component(self.history.old_components, reader.name()));
+                    readers.iter().filter_map(|(_, reader)| find_component(old_components, reader.name()));
                 let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
                 stored["status"] =
                     json!({"updatedReplicas": children.iter().map(|child| count_pods_on_current_template(child)).sum::<u64>()});
