@@ -38,7 +38,8 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         // A plan's maxmemory was lowered for the limit that has just been restored.
         let server = match &with_restored_limits {
             Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
-            None => find_server_with_changed_limit(pod, mark, key)?,
+            None => find_server_with_changed_limit(pod, mark, key)
+                .filter(|server| !new_pod.keeps_template_value(server, key))?,
         };
         choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
     });
