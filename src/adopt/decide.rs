@@ -13,10 +13,10 @@ use crate::kubernetes::Quantity;
 use crate::report::{BoundedServer, MemoryShortage, format_count_with_noun};
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::limit::{Need, Sizing};
+use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size;
 
-/// Advised memory limits are rounded up to a multiple of this many bytes.
-const LIMIT_ROUNDING_BYTES: u64 = 32 << 20;
 /// A container with this many restarts counts as crash-looping until the kubelet resets its back-off.
 const CRASH_LOOP_RESTARTS: u64 = 3;
 const CRASH_LOOP_SECONDS: u64 = 10 * 60;
@@ -218,23 +218,17 @@ fn advise_limit_for_undersized_replica(
         answering.iter().filter(|answer| subject.is_replica_ignoring_maxmemory(answer.server))
     {
         let Some(master) = subject.masters.find_master_of(sample) else { continue };
-        let advised =
-            master.replica_memory_limit_to_advise_if_too_low(subject.present_or_first_limit(server).unwrap_or(0));
-        let Some((limit, maxmemory)) = advised.zip(master.maxmemory) else { continue };
+        let limit = subject.present_or_first_limit(server).unwrap_or(0);
+        let Some(maxmemory) = master.find_maxmemory_above_replica_limit(limit) else { continue };
         let reason = format!(
             "replica {} ignores maxmemory, and its master {} may hold {}",
             server.pod,
             master.name,
             size::format_mb_rounded_up(maxmemory)
         );
-        let for_present_data =
-            find_memory_limit_for_maxmemory(subject, server, sample.lowest_maxmemory_with_headroom());
-        decisions.push(build_decision_to_add_or_raise_memory_limit(
-            subject,
-            server,
-            round_up_to_multiple_of_32_mib(limit).max(for_present_data),
-            &reason,
-        ));
+        let for_data = sample.lowest_maxmemory_with_headroom();
+        let need = if for_data > maxmemory { Need::Data(for_data) } else { Need::Maxmemory(maxmemory) };
+        decisions.push(advise_limit(subject, server, need, &reason));
     }
     decisions.into_iter().max_by_key(|decision| decision.needed_limit)
 }
@@ -286,12 +280,7 @@ fn advise_higher_limit_after_recent_oom_kill(
         }
         let Some(limit) = server.limit else { continue };
         let reason = format!("{} was OOM-killed at {}", server.pod, Quantity::of_bytes(limit));
-        return Some(build_decision_to_add_or_raise_memory_limit(
-            subject,
-            server,
-            find_memory_limit_for_maxmemory(subject, server, limit),
-            &reason,
-        ));
+        return Some(advise_limit(subject, server, Need::Data(limit), &reason));
     }
     None
 }
@@ -356,23 +345,17 @@ fn decide_when_all_servers_have_user_set_maxmemory(
     {
         return None;
     }
+    if let Some(decision) = answering.iter().find_map(|answer| advise_on_shortage(subject, answer, answering)) {
+        return Some(decision);
+    }
     for answer in answering {
         let (pod, current) = (&answer.server.pod, size::format_redis_size(answer.info.maxmemory));
-        let needed = subject.derivation.limit_for(answer.info.maxmemory);
         let reason = format!("{pod} runs with maxmemory {current}");
         match subject.lower_of_running_and_template_memory_limit(answer.server) {
             None if !is_unconfigured(answer)
                 && !subject.rollout.lacks_limit
                 && subject.first_limits.contains_key(&answer.server.container) => {}
-            None => return Some(build_decision_to_add_or_raise_memory_limit(subject, answer.server, needed, &reason)),
-            Some(limit) if answer.info.maxmemory >= limit => {
-                return Some(build_decision_to_add_or_raise_memory_limit(
-                    subject,
-                    answer.server,
-                    needed,
-                    &format!("{reason}, which its limit can't hold"),
-                ));
-            }
+            None => return Some(advise_limit(subject, answer.server, Need::Maxmemory(answer.info.maxmemory), &reason)),
             Some(_) if is_unconfigured(answer) && subject.resource.is_none() => {
                 let fix = subject.describe_how_to_set_maxmemory(&answer.server.container, answer.info.maxmemory);
                 return Some(AdoptionDecision::new(
@@ -382,9 +365,6 @@ fn decide_when_all_servers_have_user_set_maxmemory(
             }
             Some(_) => {}
         }
-    }
-    if let Some(decision) = answering.iter().find_map(|answer| advise_on_shortage(subject, answer)) {
-        return Some(decision);
     }
     // An evicting server is always full, and slightly above its maxmemory between two commands, so 1% is tolerated.
     let is_full = |info: &ServerInfo| {
@@ -408,7 +388,11 @@ fn decide_when_all_servers_have_user_set_maxmemory(
 }
 
 /// Advises the change after which a server's limit holds its maxmemory; `None` if it does already.
-fn advise_on_shortage(subject: &AdoptionCandidate, answer: &AnsweringServer) -> Option<AdoptionDecision> {
+fn advise_on_shortage(
+    subject: &AdoptionCandidate,
+    answer: &AnsweringServer,
+    answering: &[AnsweringServer],
+) -> Option<AdoptionDecision> {
     let container = subject.find_server_container(&answer.server.container)?;
     // A restart brings the configured value back.
     let maxmemory = answer.info.maxmemory.max(configured_nonzero_maxmemory(container).unwrap_or(0));
@@ -416,16 +400,27 @@ fn advise_on_shortage(subject: &AdoptionCandidate, answer: &AnsweringServer) -> 
     let server = BoundedServer { workload: &subject.workload, object: &subject.stored, container, maxmemory, limit };
     let shortage = MemoryShortage::find(server, subject.derivation)?;
     let reason = format!("{}, so a full server can be OOMKilled", shortage.describe());
-    let needed = answer.info.lowest_maxmemory_with_headroom();
-    Some(match shortage.fitting_maxmemory {
-        // A lower maxmemory that the data does not fit would evict keys or refuse writes.
-        Some(bytes) if needed <= bytes => {
-            let (lower, higher) = (size::format_redis_size(bytes), Quantity::of_bytes(shortage.fitting_limit));
-            let step = format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}");
-            AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, format!("{step}: {reason}"))
-        }
-        _ => build_decision_to_add_or_raise_memory_limit(subject, answer.server, shortage.fitting_limit, &reason),
-    })
+    // The template may have been raised already.
+    let higher = shortage.fitting_limit.max(container.memory.limit_bytes().unwrap_or(0));
+    let peers: Vec<&AnsweringServer> =
+        answering.iter().filter(|peer| peer.server.container == container.name).collect();
+    let needed = peers.iter().map(|peer| peer.info.lowest_maxmemory_with_headroom()).max().unwrap_or(0);
+    // A lower maxmemory that the data does not fit would evict keys or refuse writes.
+    let Some(bytes) = shortage.fitting_maxmemory.filter(|bytes| needed <= *bytes) else {
+        return Some(build_decision_to_add_or_raise_memory_limit(subject, answer.server, higher, &reason));
+    };
+    let (lower, higher) = (size::format_redis_size(bytes), Quantity::of_bytes(higher));
+    let mut step = format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}");
+    // An operator would put its own value back.
+    if subject.resource.is_none()
+        && peers.iter().all(|peer| peer.server.accepts_config_command)
+        && peers.iter().any(|peer| peer.info.maxmemory > bytes)
+    {
+        step = format!(
+            "run `CONFIG SET maxmemory {lower}` on each server, which needs no restart. To make it last, {step}"
+        );
+    }
+    Some(AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, format!("{step}: {reason}")))
 }
 
 /// Advises a higher memory limit or maxmemory, sized for the server that needs the most; `None` if the data of every
@@ -446,29 +441,28 @@ fn advise_more_memory_if_data_does_not_fit(
     if sample.reserved.is_large() {
         reason = format!("{reason}, and {}", sample.reserved);
     }
-    let mut limit = find_memory_limit_for_maxmemory(subject, server, answer.maxmemory_needed_for_data_and_headroom());
+    let mut needed = answer.maxmemory_needed_for_data_and_headroom();
     let Some((target, current_limit)) = target.zip(subject.present_or_first_limit(server)) else {
-        return Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason));
+        return Some(advise_limit(subject, server, Need::Data(needed), &reason));
     };
     reason = format!("{reason}; maxmemory {} leaves no room to grow", size::format_redis_size(target));
     let container = subject.find_server_container(&server.container);
     let derived =
         container.and_then(|container| subject.derivation.maxmemory_for(&subject.workload, container, current_limit));
     if container.and_then(configured_nonzero_maxmemory) == Some(target) {
-        if limit <= current_limit {
+        if derived >= Some(needed) {
             return Some(AdoptionDecision::new(
                 AdoptionStep::NeedsManualConfiguration,
                 format!("raise the maxmemory in its configuration: {reason}"),
             ));
         }
-    } else if derived > Some(target) {
-        // The webhook's policy derives a smaller maxmemory than the policy that this command sees, so the limit is
+    } else if let Some(derived) = derived.filter(|derived| *derived > target) {
+        // The webhook's policy derives a smaller maxmemory than the policy that this command sees, so the need is
         // scaled up.
-        let scaled = (u128::from(current_limit) * u128::from(answer.maxmemory_needed_for_data_and_headroom()))
-            .div_ceil(u128::from(target));
-        limit = limit.max(round_up_to_multiple_of_32_mib(u64::try_from(scaled).unwrap_or(u64::MAX)));
+        let scaled = (u128::from(derived) * u128::from(needed)).div_ceil(u128::from(target.max(1)));
+        needed = u64::try_from(scaled).unwrap_or(u64::MAX);
     }
-    Some(build_decision_to_add_or_raise_memory_limit(subject, server, limit, &reason))
+    Some(advise_limit(subject, server, Need::Data(needed), &reason))
 }
 
 /// Chooses the adoption step for a workload whose data fits its maxmemory.
@@ -528,16 +522,26 @@ impl AnsweringServer<'_> {
     }
 }
 
+fn advise_limit(subject: &AdoptionCandidate, server: &QueriedServer, need: Need, reason: &str) -> AdoptionDecision {
+    let limit = match subject.find_server_container(&server.container) {
+        Some(container) => {
+            let floor = match (need, container.memory.limit_bytes()) {
+                (Need::Maxmemory(_), Some(limit)) => limit,
+                _ => FirstLimit::for_server(container, subject.default_memory).bytes(),
+            };
+            Sizing::for_server(subject.derivation, &subject.workload, container).limit(need, floor)
+        }
+        None => Sizing::new(subject.derivation, ForkBehavior::Maybe).limit(need, 0),
+    };
+    build_decision_to_add_or_raise_memory_limit(subject, server, limit, reason)
+}
+
 fn build_decision_to_add_or_raise_memory_limit(
     subject: &AdoptionCandidate,
     server: &QueriedServer,
     needed_limit: u64,
     reason: &str,
 ) -> AdoptionDecision {
-    let needed_limit = match subject.find_server_container(&server.container) {
-        Some(container) => FirstLimit::for_server(container, needed_limit, subject.default_memory).bytes(),
-        None => needed_limit,
-    };
     // Somebody has raised the Pod's limit, and its data may be about to grow into that.
     let needed_limit = needed_limit.max(server.resizer.and(server.limit).unwrap_or(0));
     let amount = Quantity::of_bytes(needed_limit);
@@ -560,16 +564,4 @@ fn build_decision_to_add_or_raise_memory_limit(
         decision.message
     };
     AdoptionDecision { needed_limit: Some(needed_limit), message, ..decision }
-}
-
-/// Returns a rounded memory limit from which the policy derives at least this maxmemory. Both are in bytes.
-fn find_memory_limit_for_maxmemory(subject: &AdoptionCandidate, server: &QueriedServer, maxmemory: u64) -> u64 {
-    match subject.find_server_container(&server.container) {
-        Some(container) => subject.derivation.limit_that_derives(&subject.workload, container, maxmemory),
-        None => round_up_to_multiple_of_32_mib(subject.derivation.limit_for(maxmemory)),
-    }
-}
-
-fn round_up_to_multiple_of_32_mib(limit: u64) -> u64 {
-    limit.div_ceil(LIMIT_ROUNDING_BYTES).saturating_mul(LIMIT_ROUNDING_BYTES)
 }

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use super::server::QueriedServer;
 use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::headroom::memory_needed_without_fork;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::workload::Container;
 
 /// Returns the limit in bytes of each container that lacks one.
@@ -35,17 +37,19 @@ fn choose_first_limit(subject: &AdoptionCandidate, container: &Container, server
         if let Some(master) =
             subject.masters.find_master_of(sample).filter(|_| subject.is_replica_ignoring_maxmemory(server))
         {
-            for_master = for_master.max(master.replica_memory_limit_to_advise_if_too_low(0).unwrap_or(0));
+            let Some(bytes) = master.maxmemory else { continue };
+            let needed = subject.derivation.smallest_limit_for_server(&subject.workload, container, bytes);
+            for_master = for_master.max(master.limit.unwrap_or(needed)).max(memory_needed_without_fork(bytes));
         }
     }
-    let needed = subject.derivation.limit_that_derives(&subject.workload, container, maxmemory);
-    let first = FirstLimit::for_server(container, needed, subject.default_memory);
-    let limit = match (subject.given_memory, subject.recorded_limit(&container.name)) {
-        (Some(given), _) => first.at_least(given),
+    let first = FirstLimit::for_server(container, subject.default_memory);
+    let need = if configured == Some(maxmemory) { Need::Maxmemory(maxmemory) } else { Need::Data(maxmemory) };
+    let (need, floor) = match (subject.given_memory, subject.recorded_limit(&container.name)) {
+        (Some(given), _) => (need, first.at_least(given)),
         // A bound that followed the data at each run would be none.
-        (None, Some(recorded)) if configured.is_none() => recorded,
-        (None, Some(recorded)) => first.at_least(recorded),
-        (None, None) => first.bytes(),
+        (None, Some(recorded)) if configured.is_none() => (Need::Data(0), recorded),
+        (None, Some(recorded)) => (need, first.at_least(recorded)),
+        (None, None) => (need, first.bytes()),
     };
-    limit.max(for_master)
+    Sizing::for_server(subject.derivation, &subject.workload, container).limit(need, floor.max(for_master))
 }

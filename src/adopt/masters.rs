@@ -41,14 +41,10 @@ impl KnownMasters {
 }
 
 impl MasterMemory {
-    /// Returns the memory limit to advise for a replica of this master; `None` if the replica's limit is enough for a
-    /// full master, or is at least the master's limit.
-    pub(super) fn replica_memory_limit_to_advise_if_too_low(&self, replica_limit: u64) -> Option<u64> {
-        let needed = memory_needed_without_fork(self.maxmemory?);
-        if replica_limit >= needed.min(self.limit.unwrap_or(u64::MAX)) {
-            return None;
-        }
-        Some(needed.max(self.limit.unwrap_or(0)))
+    /// Returns the master's maxmemory, unless a replica's limit is enough for a full master, or is at least the master's.
+    pub(super) fn find_maxmemory_above_replica_limit(&self, replica_limit: u64) -> Option<u64> {
+        let maxmemory = self.maxmemory?;
+        (replica_limit < memory_needed_without_fork(maxmemory).min(self.limit.unwrap_or(u64::MAX))).then_some(maxmemory)
     }
 }
 

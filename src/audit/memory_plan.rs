@@ -13,6 +13,7 @@ use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
 use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, StartStep, TemplateOwner};
 use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
@@ -183,10 +184,12 @@ fn double_memory(
     let when_full = fullest.answers.bytes_counted_for_maxmemory().max(fullest.answers.info.number(MAXMEMORY))?;
     let maxmemory =
         when_full.saturating_mul(2).max(ReservedMemory::for_running_server(&fullest.answers).lowest_maxmemory());
-    let needed = policy.derivation.limit_that_derives(model, server, maxmemory);
+    let sizing = Sizing::for_server(policy.derivation, model, server);
+    let needed = sizing.limit(Need::Maxmemory(maxmemory), 0);
     let present = server.memory.limit_bytes();
     let is_recorded = measurement.is_some_and(|measurement| measurement.limits.contains_key(&server.name));
-    let limit = FirstLimit::for_server(server, needed, policy.default_memory.map(MemorySize::bytes)).bytes();
+    let floor = FirstLimit::for_server(server, policy.default_memory.map(MemorySize::bytes)).bytes();
+    let limit = sizing.limit(Need::Data(maxmemory), floor);
 
     let owned = MarkedWorkload::read(model, workload.object()).values;
     let is_owned =

@@ -4,8 +4,10 @@ use super::cure::{RecoveryCommand, RecoveryStep};
 use super::member::{QueryOutcome, RedisInstance, RejectionReason, format_instance_names};
 use super::sets::ServerSet;
 use super::verdict::Diagnosis;
-use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
+use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
+use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{MAXMEMORY_POLICY, OutageCause, describe_what_fills_server};
 use crate::workload::MemoryContent;
@@ -283,7 +285,7 @@ fn plan_maxmemory_increase(
     }
     // The step has no command: changing the limit restarts the server, which would bring back the old maxmemory.
     let (limit, amount) = (
-        size::format_mi_rounded_up(memory_needed_without_fork(wanted).saturating_mul(2)),
+        size::format_mi_rounded_up(Sizing::resilient(ForkBehavior::Maybe).limit(Need::Maxmemory(wanted), 0)),
         size::format_mb_rounded_up(wanted),
     );
     let advice = format!("deploy a memory limit of {limit} together with maxmemory {amount}, which restarts its Pods");

@@ -5,8 +5,9 @@ use serde_json::Value;
 use super::marks::MarkedWorkload;
 use crate::kubernetes::Quantity;
 use crate::patch::ownership::MEMORY_LIMIT_PATH;
-use crate::rules::maxmemory::size::{format_mb_rounded_up, format_redis_size};
-use crate::rules::{Demand, Derivation, Writes};
+use crate::rules::maxmemory::limit::{Need, OutputBuffer, Sizing};
+use crate::rules::maxmemory::size::{MAXMEMORY, format_mb_rounded_up, format_redis_size};
+use crate::rules::{Derivation, OutputBufferClass};
 use crate::workload::{Container, Workload};
 
 /// Amounts are in bytes.
@@ -19,12 +20,6 @@ pub(crate) struct MemoryShortage {
     /// The maxmemory that the policy derives from the limit.
     pub(crate) fitting_maxmemory: Option<u64>,
     pub(crate) fitting_limit: u64,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct OutputBuffer {
-    class: &'static str,
-    bytes: u64,
 }
 
 /// A server with the amounts that it runs with.
@@ -40,22 +35,20 @@ pub(crate) struct BoundedServer<'a> {
 impl MemoryShortage {
     pub(crate) fn find(server: BoundedServer, derivation: Derivation) -> Option<Self> {
         let BoundedServer { workload, container, maxmemory, limit, .. } = server;
-        let mut fitting_limit = derivation.limit_that_derives(workload, container, maxmemory);
+        let sizing = Sizing::for_server(derivation, workload, container);
         let mut buffer = None;
-        if maxmemory <= derivation.ratio.of(limit) {
-            let demand = Demand::of(workload, container, Writes::ASSUMED);
-            let parts = demand.parts(maxmemory);
-            let peak = demand.peak(maxmemory);
-            // A policy may accept that a snapshot does not fit.
-            if peak <= limit || peak - parts.replica_buffer > limit || !has_owned_limit(server) {
+        if maxmemory <= derivation.ratio.of(limit) && maxmemory < limit {
+            buffer = Some(sizing.find_overflowing_buffer(maxmemory, limit)?);
+            if !is_owned(server, MEMORY_LIMIT_PATH) {
                 return None;
             }
-            let (class, bytes) = demand.find_largest_buffer(maxmemory);
-            buffer = Some(OutputBuffer { class, bytes });
-            fitting_limit = fitting_limit.max(peak.next_multiple_of(32 << 20));
         }
-        let derived = derivation.maxmemory_for(workload, container, limit);
-        Some(Self { maxmemory, limit, buffer, fitting_maxmemory: derived.filter(|_| buffer.is_none()), fitting_limit })
+        // A maxmemory that Plimsoll wrote grows with the limit.
+        let grows = buffer.is_some() && is_owned(server, MAXMEMORY);
+        let fitting_limit = sizing.limit(if grows { Need::Data(maxmemory) } else { Need::Maxmemory(maxmemory) }, 0);
+        let fitting_maxmemory =
+            if buffer.is_none() { derivation.maxmemory_for(workload, container, limit) } else { None };
+        Some(Self { maxmemory, limit, buffer, fitting_maxmemory, fitting_limit })
     }
 
     pub(crate) fn describe(&self) -> String {
@@ -63,9 +56,10 @@ impl MemoryShortage {
         match self.buffer {
             None => format!("maxmemory {maxmemory} is too high for the limit {limit}"),
             Some(OutputBuffer { class, bytes }) => format!(
-                "the limit {limit} does not hold maxmemory {maxmemory} and an output buffer of {} for {class} \
+                "the limit {limit} does not hold maxmemory {maxmemory} and an output buffer of {} for {} \
                  (client-output-buffer-limit)",
-                format_mb_rounded_up(bytes)
+                format_mb_rounded_up(bytes),
+                if class == OutputBufferClass::Replica { "replicas" } else { "subscribers" }
             ),
         }
     }
@@ -79,7 +73,7 @@ impl MemoryShortage {
     }
 }
 
-fn has_owned_limit(server: BoundedServer) -> bool {
+fn is_owned(server: BoundedServer, path: &str) -> bool {
     let owned = MarkedWorkload::read(server.workload, server.object).values;
-    owned.iter().any(|value| value.holds && value.container == server.container.name && value.path == MEMORY_LIMIT_PATH)
+    owned.iter().any(|value| value.holds && value.container == server.container.name && value.path == path)
 }

@@ -9,6 +9,7 @@ use super::door::Door;
 use super::finding::{Edit, Fix, Severity};
 use super::maxmemory::first_limit::{FirstLimit, maxmemory_with_headroom};
 use super::maxmemory::headroom::memory_needed_without_fork;
+use super::maxmemory::limit::{Need, Sizing};
 use super::maxmemory::reserved::ReservedMemory;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::ViolationRemark;
@@ -127,9 +128,14 @@ pub(crate) fn estimate_limit_from_used_memory(scene: &Scene, container: &Contain
         let used = answers.bytes_counted_for_maxmemory().unwrap_or(0).saturating_add(answers.unfilled_backlog_bytes());
         maxmemory = maxmemory.max(maxmemory_with_headroom(used, peak, ReservedMemory::for_running_server(answers)));
     }
-    let needed = context.derivation.limit_that_derives(workload, container, maxmemory);
-    let bytes = FirstLimit::for_server(container, needed, scene.default_memory_limit()).bytes();
+    let bytes = size_limit_for_data(scene, container, maxmemory);
     Some(MeasuredLimit { bytes, reason: format!("{name} holds about {}", size::format_mi_rounded_up(used)) })
+}
+
+/// Returns the limit that `adopt` advises for data that needs this maxmemory.
+pub(crate) fn size_limit_for_data(scene: &Scene, server: &Container, maxmemory: u64) -> u64 {
+    let floor = FirstLimit::for_server(server, scene.default_memory_limit()).bytes();
+    Sizing::for_server(scene.context().derivation, scene.workload(), server).limit(Need::Data(maxmemory), floor)
 }
 
 /// Returns the memory limit of the running container, or else the limit in the Pod template.

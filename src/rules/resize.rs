@@ -40,6 +40,8 @@ pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -
     let written = server.config.as_ref().and_then(|config| config.maxmemory.value()).map_or(0, |setting| setting.value);
     if let Some(derived) = derivation.maxmemory_for(scene.workload(), server, limit)
         && (1..derived).contains(&written)
+        // A limit that was advised for large output buffers has no room for more.
+        && derivation.smallest_limit_for_server(scene.workload(), server, written) < limit
     {
         let value = DirectiveValue::from(size::format_redis_size(derived)).derived(text.clone(), derivation.name());
         let fix = Fix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());

@@ -8,6 +8,7 @@ use super::gap::fraction_of;
 use super::maxmemory::buffers::BufferBound;
 use super::maxmemory::disk::SaveLoadSpeed;
 use super::maxmemory::headroom::{Demand, SafeWriteRate, Writes, measure_write_rate, memory_needed_without_fork};
+use super::maxmemory::limit::{Need, Sizing};
 use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remedy::AdviceOption;
@@ -203,12 +204,8 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         let ratio = self.scene.context().derivation.ratio;
         let mut advice = vec![AdviceStep::LowerMaxmemory(demand.maxmemory(self.limit, ratio)).into()];
         if !self.is_maxmemory_derived_from_limit() {
-            advice.push(
-                AdviceStep::RaiseLimit(size::format_quantity(
-                    demand.smallest_limit_for_maxmemory(self.maxmemory, ratio),
-                ))
-                .into(),
-            );
+            let limit = self.size_limit_for_peak(demand.with_safety_margin().peak(self.maxmemory));
+            advice.push(AdviceStep::RaiseLimit(size::format_quantity(limit)).into());
         }
         if demand.save_load_speed() != SaveLoadSpeed::FULL && writes.snapshot_seconds == 0 {
             advice.push(AdviceOption::from_decision_text("give it a whole core"));
@@ -263,27 +260,21 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         }
     }
 
+    fn size_limit_for_peak(&self, peak: u64) -> u64 {
+        self.sizing().with_peak(peak).limit(Need::Maxmemory(self.maxmemory), 0)
+    }
+
+    fn sizing(&self) -> Sizing {
+        Sizing::for_server(self.scene.context().derivation, self.scene.workload(), self.server)
+    }
+
     fn memory_limit_needed_for_buffer(&self, reader: ClientClass, buffer_bytes: u64) -> u64 {
-        if !self.is_maxmemory_derived_from_limit() {
-            let ratio = self.scene.context().derivation.ratio;
-            return self
-                .demand
-                .smallest_limit_for_maxmemory(self.maxmemory, ratio)
-                .max(self.maxmemory.saturating_add(reader.memory_used_by_full_buffer(buffer_bytes)));
+        let buffer = reader.memory_used_by_full_buffer(buffer_bytes);
+        if self.is_maxmemory_derived_from_limit() {
+            return self.sizing().with_spare(buffer).limit(Need::Data(self.maxmemory), self.limit.saturating_add(MIB));
         }
-        // The maxmemory grows with the limit, so a binary search finds the smallest limit that also fits the buffer.
-        let derivation = self.scene.context().derivation;
-        let (mut too_small, mut enough) = (self.limit / MIB, u64::MAX / MIB);
-        while too_small + 1 < enough {
-            let middle = too_small.midpoint(enough);
-            let maxmemory = derivation.maxmemory_for(self.scene.workload(), self.server, middle * MIB).unwrap_or(0);
-            if maxmemory.saturating_add(reader.memory_used_by_full_buffer(buffer_bytes)) <= middle * MIB {
-                enough = middle;
-            } else {
-                too_small = middle;
-            }
-        }
-        enough * MIB
+        let peak = self.demand.with_safety_margin().peak(self.maxmemory);
+        self.size_limit_for_peak(peak.max(self.maxmemory.saturating_add(buffer)))
     }
 }
 

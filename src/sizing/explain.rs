@@ -4,13 +4,13 @@ use serde_json::{Value, json};
 
 use super::load::{Load, PersistenceKind, SizingProfile, TopologyKind, command_line_spelling_of};
 use super::sizes::{
-    RecommendedSizes, SENTINEL_CPU_REQUEST, format_byte_quantity, round_up_memory_limit, sentinel_resources,
-    worst_case_data_copies_on_disk,
+    RecommendedSizes, SENTINEL_CPU_REQUEST, format_byte_quantity, sentinel_resources, worst_case_data_copies_on_disk,
 };
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Ratio;
 use crate::rules::SENTINEL_MEMORY;
 use crate::rules::maxmemory::headroom::SafeWriteRate;
+use crate::rules::maxmemory::limit::{Need, Sizing, round_up};
 use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size::format_mi_rounded_up;
 
@@ -171,9 +171,7 @@ fn list_setting_names_values_and_reasons(sizes: &RecommendedSizes) -> Vec<(&'sta
 /// unless that limit is smaller than the recommended limit.
 fn suggest_resilient_profile_if_limit_is_smaller(sizes: &RecommendedSizes) -> Option<String> {
     let forks = if sizes.extra_memory.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
-    let limit = round_up_memory_limit(
-        u64::try_from(forks.smallest_limit_for_maxmemory(sizes.maxmemory)).ok().filter(|limit| *limit < sizes.limit)?,
-    );
+    let limit = round_up(Sizing::resilient(forks).limit(Need::Maxmemory(sizes.maxmemory), 0));
     let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber]
         .into_iter()
         .filter(|buffer| buffer.needs_directive_under_limit(limit));

@@ -6,9 +6,10 @@ use crate::rules::SENTINEL_MEMORY;
 use crate::rules::maxmemory::disk::{self, SaveLoadSpeed};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::headroom::SafeWriteRate;
+use crate::rules::maxmemory::limit::{self, Need, Sizing};
 use crate::rules::maxmemory::resilient::{ForkBehavior, OutputBufferClass};
 use crate::rules::maxmemory::size;
-use crate::rules::{Demand, Peak, Ratio};
+use crate::rules::{Demand, Derivation, Peak};
 use crate::workload::Persistence;
 
 const MIB: u64 = 1 << 20;
@@ -31,6 +32,7 @@ pub(crate) struct RecommendedSizes {
     /// The memory that a server needs in addition to maxmemory.
     pub(super) extra_memory: Peak,
     pub(super) peak: u64,
+    sizing: Sizing,
     /// The time in seconds that writing an RDB snapshot is estimated to take, which decides the fork's copy-on-write
     /// memory.
     pub(super) snapshot_seconds: u64,
@@ -51,7 +53,7 @@ impl RecommendedSizes {
         let grown = load.data_bytes.div_ceil(load.shards.into()) * (100 + u64::from(load.growth_percent)) / 100;
         let mut sizes = Self::for_maxmemory(load, grown.next_multiple_of(MIB).max(SMALLEST_MAXMEMORY), 0);
         let Some(floors) = floors else { return sizes };
-        let limit = FirstLimit { needed: sizes.limit, ..floors }.bytes();
+        let limit = sizes.sizing.limit(Need::Data(sizes.maxmemory), floors.bytes());
         // A bisection finds the highest maxmemory for that limit, under the formula of any profile.
         let (mut fitting, mut too_high) = (sizes.maxmemory / MIB, limit / MIB + 1);
         while fitting + 1 < too_high {
@@ -75,16 +77,17 @@ impl RecommendedSizes {
         let demand = demand.with_safety_margin();
         let mut beside = demand.parts(maxmemory);
         let mut peak = demand.peak(maxmemory);
-        let mut needed = demand.smallest_limit_for_maxmemory(maxmemory, Ratio::GUIDE);
+        let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
+        let mut sizing = Sizing::new(Derivation::default(), forks).with_peak(peak);
         if load.profile.reserves_for_full_fork_and_limits_buffers() {
-            let forks = if beside.fork > 0 { ForkBehavior::Maybe } else { ForkBehavior::Never };
             peak = u64::try_from(forks.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(peak);
-            needed = peak;
+            sizing = Sizing::resilient(forks);
             let reserve = peak.saturating_sub(maxmemory + beside.overhead);
             beside.fork = if forks == ForkBehavior::Maybe { reserve } else { 0 };
             beside.replica_buffer = reserve - beside.fork;
         }
-        let limit = if needed <= lowest_limit { lowest_limit } else { round_up_memory_limit(needed) };
+        let needed = sizing.limit(Need::Maxmemory(maxmemory), lowest_limit);
+        let limit = if needed == lowest_limit { needed } else { limit::round_up(needed) };
         let load_seconds = SaveLoadSpeed::FULL.seconds_to_save_or_load(maxmemory);
         let saves_at_stop = matches!(load.persistence, PersistenceKind::Rdb | PersistenceKind::Both);
         Self {
@@ -92,6 +95,7 @@ impl RecommendedSizes {
             fills_limit: false,
             extra_memory: beside,
             peak,
+            sizing,
             snapshot_seconds: demand.snapshot_seconds(maxmemory),
             max_snapshot_write_rate: demand.max_safe_write_rate(maxmemory, limit),
             limit,
@@ -184,9 +188,4 @@ pub(super) fn worst_case_data_copies_on_disk(persistence: PersistenceKind) -> u6
         PersistenceKind::Aof => Persistence::Aof,
         PersistenceKind::Both => Persistence::Both,
     })
-}
-
-/// Rounds a memory limit up to a round number, by at most a sixteenth.
-pub(super) fn round_up_memory_limit(limit_bytes: u64) -> u64 {
-    limit_bytes.next_multiple_of((limit_bytes.next_power_of_two() / 32).max(MIB))
 }

@@ -18,7 +18,7 @@ pub(super) fn policies(profile: &str) -> Policies {
     Policies::profile(profile).unwrap()
 }
 
-fn read_set(object: &Value) -> ManifestSet {
+pub(super) fn read_set(object: &Value) -> ManifestSet {
     ManifestSet::from_text("a.json", &object.to_string(), None)
 }
 

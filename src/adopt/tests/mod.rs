@@ -2,6 +2,7 @@
 
 mod first_limits;
 mod peaks;
+mod sizes;
 mod steps;
 
 use std::sync::Arc;
@@ -203,7 +204,11 @@ fn sets_replicas_first_and_keeps_a_maxmemory_set_by_the_user() {
         "holds more than",
     );
     let above = with_sample(server(0, 1), |sample| sample.maxmemory = 1024 * MIB);
-    assert_not_adopted(&plan(stateful_set(1), vec![above]), AdoptionStep::RaiseLimit, "its limit can't hold");
+    assert_not_adopted(
+        &plan(stateful_set(1), vec![above]),
+        AdoptionStep::NeedsManualConfiguration,
+        "`CONFIG SET maxmemory 96mb`",
+    );
 }
 
 #[test]

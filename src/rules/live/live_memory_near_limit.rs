@@ -1,20 +1,23 @@
 //! The rule for a running server whose memory use is close to its container's limit.
 
 use crate::kubernetes::Quantity;
-use crate::rules::context::Context;
 use crate::rules::finding::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{
     ServerProblem, check_running_servers, current_memory_limit, is_maxmemory_too_high_for_limit, percent_of_whole,
+    size_limit_for_data,
 };
+use crate::rules::maxmemory::limit::{Need, Sizing};
+use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::rule::SceneRule;
+use crate::rules::scene::Scene;
 use crate::rules::violation::Violation;
-use crate::workload::{LiveServer, Workload};
+use crate::workload::LiveServer;
 
 rule! {
     /// A running server is close to its container's memory limit
@@ -72,19 +75,16 @@ const RSS_ALLOWANCE: u64 = 32 << 20;
 const UNBOUNDED_PERCENT: u64 = 75;
 const BOUNDED_PERCENT: u64 = 90;
 
-impl ModelRule for LiveMemoryNearLimit {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
-        check_running_servers::<Self>(findings, workload, |server| {
-            check_memory_use_against_limit(context, workload, server)
+impl SceneRule for LiveMemoryNearLimit {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+        check_running_servers::<Self>(findings, scene.workload(), |server| {
+            check_memory_use_against_limit(scene, server)
         });
     }
 }
 
-fn check_memory_use_against_limit(
-    context: &Context,
-    workload: &Workload,
-    server: &LiveServer,
-) -> Option<ServerProblem> {
+fn check_memory_use_against_limit(scene: &Scene, server: &LiveServer) -> Option<ServerProblem> {
+    let (context, workload) = (scene.context(), scene.workload());
     let (info, limit) = (&server.answers.info, current_memory_limit(workload, server)?);
     let (used, maxmemory) = (info.number("used_memory")?, info.number(MAXMEMORY)?);
     let rss = info.number("used_memory_rss").unwrap_or(0);
@@ -108,7 +108,11 @@ fn check_memory_use_against_limit(
         _ => format!("its maxmemory is {}", size::format_redis_size(maxmemory)),
     };
     // The advised limit is one at which the memory now in use would be 80% of the derived maxmemory.
-    let sufficient_limit = size::format_quantity(context.derivation.limit_for(in_use.saturating_add(in_use / 4)));
+    let needed = in_use.saturating_add(in_use / 4);
+    let sufficient_limit = size::format_quantity(match workload.container_of(server) {
+        Some(container) => size_limit_for_data(scene, container, needed),
+        None => Sizing::new(context.derivation, ForkBehavior::Maybe).limit(Need::Data(needed), 0),
+    });
     Some(ServerProblem {
         severity: Severity::High,
         gap: fraction_of(in_use, limit),
@@ -149,7 +153,7 @@ mod tests {
             &running_server_yaml([256, 0, 206, 214]),
             "uses 206Mi, 80% of the memory limit 256Mi",
         );
-        advises::<LiveMemoryNearLimit>(&running_server_yaml([256, 0, 206, 214]), "at least 344Mi");
+        advises::<LiveMemoryNearLimit>(&running_server_yaml([256, 0, 206, 214]), "at least 352Mi");
         finds::<LiveMemoryNearLimit>(&running_server_yaml([256, 2048, 206, 214]), "maxmemory 2048mb does not fit");
         passes::<LiveMemoryNearLimit>(&running_server_yaml([256, 0, 150, 165]));
     }

@@ -25,7 +25,7 @@ use super::registry::Entry;
 pub(crate) const RULES: &[Entry] = &[
     Entry::for_scene_rule::<live_maxmemory_differs::LiveMaxmemoryDiffers>(),
     Entry::for_model_rule::<live_config_differs::LiveConfigDiffers>(),
-    Entry::for_model_rule::<live_memory_near_limit::LiveMemoryNearLimit>(),
+    Entry::for_scene_rule::<live_memory_near_limit::LiveMemoryNearLimit>(),
     Entry::for_model_rule::<live_memory_above_80::LiveMemoryAbove80>(),
     Entry::for_model_rule::<live_evicting::LiveEvicting>(),
     Entry::for_model_rule::<live_hit_ratio_below_90::LiveHitRatioBelow90>(),

@@ -1,7 +1,7 @@
 //! The derivation of maxmemory from a container's memory limit.
 
 use super::existing::Existing;
-use super::headroom::{Demand, Writes, memory_needed_without_fork};
+use super::headroom::{Demand, Writes};
 use super::ratio::Ratio;
 use super::resilient::{ForkBehavior, SMALLEST_LIMIT};
 use super::size;
@@ -92,39 +92,25 @@ impl Derivation {
     /// headroom` until the server's estimated peak fits.
     #[must_use]
     pub(crate) fn maxmemory_for(&self, workload: &Workload, server: &Container, limit_bytes: u64) -> Option<u64> {
-        let derived = self.derive_maxmemory_from_limit(ForkBehavior::for_server(workload, server), limit_bytes)?;
+        let forks = ForkBehavior::for_server(workload, server);
+        self.maxmemory_for_demand(forks, |writes| Demand::of(workload, server, writes), limit_bytes)
+    }
+
+    pub(super) fn maxmemory_for_demand(
+        &self,
+        forks: ForkBehavior,
+        demand: impl FnOnce(Writes) -> Demand,
+        limit_bytes: u64,
+    ) -> Option<u64> {
+        let derived = self.derive_maxmemory_from_limit(forks, limit_bytes)?;
         let Some(writes) = self.headroom() else { return Some(derived) };
-        let fitting = Demand::of(workload, server, writes).maxmemory(limit_bytes, self.ratio);
+        let fitting = demand(writes).maxmemory(limit_bytes, self.ratio);
         (fitting > 0).then(|| fitting.min(derived))
-    }
-
-    /// Returns the smallest memory limit at which `maxmemory` is within the ratio and a full server fits (1.1 x
-    /// maxmemory + 12 MiB, and a fork under `derive: resilient`). The result is in bytes, rounded up to a whole MiB.
-    #[must_use]
-    pub(crate) fn limit_for(&self, maxmemory: u64) -> u64 {
-        self.smallest_limit_for_maxmemory(ForkBehavior::Maybe, maxmemory)
-    }
-
-    /// Returns the smallest memory limit under which `server` may keep `maxmemory`.
-    pub(crate) fn smallest_limit_for_server(&self, workload: &Workload, server: &Container, maxmemory: u64) -> u64 {
-        // A derived maxmemory is rounded down to a whole MiB, so round up here to get at least `maxmemory` back.
-        let maxmemory = if self.is_resilient() { maxmemory.div_ceil(MIB).saturating_mul(MIB) } else { maxmemory };
-        self.smallest_limit_for_maxmemory(ForkBehavior::for_server(workload, server), maxmemory)
     }
 
     /// Describes the memory limit that a server needs, relative to the size of its data.
     pub(crate) fn describe_recommended_limit(&self) -> &'static str {
         if self.is_resilient() { "2.2 times your data" } else { "a third more than your data" }
-    }
-
-    fn smallest_limit_for_maxmemory(&self, forks: ForkBehavior, maxmemory: u64) -> u64 {
-        let peak = if self.is_resilient() {
-            forks.smallest_limit_for_maxmemory(maxmemory)
-        } else {
-            memory_needed_without_fork(maxmemory).into()
-        };
-        let bytes = self.ratio.smallest_limit_for_maxmemory(maxmemory).max(peak);
-        u64::try_from(bytes.div_ceil(u128::from(MIB)) * u128::from(MIB)).unwrap_or(u64::MAX)
     }
 
     /// Returns an example for users who have set no limit and no maxmemory: `with a limit of 1Gi maxmemory becomes
@@ -219,15 +205,6 @@ mod tests {
         assert_eq!(derivation.maxmemory(33 * MIB), Some(24 * MIB));
         assert_eq!(derivation.maxmemory(32 * MIB - 1), None);
         assert_eq!(derivation.maxmemory(0), None);
-    }
-
-    #[test]
-    fn limit_for_is_the_inverse_of_maxmemory() {
-        let derivation = Derivation::default();
-        assert_eq!(derivation.limit_for(1536 * MIB), 2 * GIB);
-        assert_eq!(derivation.limit_for(1537 * MIB), 2050 * MIB);
-        assert_eq!(derivation.limit_for(u64::MAX), u64::MAX);
-        assert_eq!(derivation.limit_for(30 * MIB), 45 * MIB, "0.75 of 40Mi would leave no room for an empty server");
         assert_eq!(derivation.example(), "with a limit of 1Gi maxmemory becomes 768mb");
     }
 }

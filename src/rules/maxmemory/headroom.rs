@@ -135,13 +135,6 @@ impl Demand {
         self.speed
     }
 
-    /// Returns the smallest memory limit, rounded up to a whole MiB, that fits the peak with a safety margin and keeps
-    /// `maxmemory` within `ratio`.
-    pub(crate) fn smallest_limit_for_maxmemory(&self, maxmemory: u64, ratio: Ratio) -> u64 {
-        let by_ratio = u64::try_from(ratio.smallest_limit_for_maxmemory(maxmemory)).unwrap_or(u64::MAX);
-        self.with_safety_margin().peak(maxmemory).max(by_ratio).div_ceil(MIB).saturating_mul(MIB)
-    }
-
     /// Returns the estimated peak memory use of a server with this `maxmemory`, in bytes.
     #[must_use]
     pub(crate) fn peak(&self, maxmemory: u64) -> u64 {
@@ -158,16 +151,6 @@ impl Demand {
         let replica = if self.feeds_replicas { self.buffers.replica_buffer_bytes() } else { 0 };
         let replica_buffer = replica.max(self.buffers.largest_client_buffer_bytes().saturating_sub(fork));
         Peak { overhead: memory_needed_without_fork(maxmemory) - maxmemory, fork, replica_buffer }
-    }
-
-    /// Names the class of clients whose output buffer counts in the peak, and returns that buffer's bytes.
-    pub(crate) fn find_largest_buffer(&self, maxmemory: u64) -> (&'static str, u64) {
-        let replica = self.buffers.replica_buffer_bytes();
-        if self.feeds_replicas && self.parts(maxmemory).replica_buffer == replica {
-            ("replicas", replica)
-        } else {
-            ("subscribers or other clients", self.buffers.largest_client_buffer_bytes())
-        }
     }
 
     /// Returns the largest maxmemory whose peak fits `limit` with a safety margin, rounded down to a whole MiB. The

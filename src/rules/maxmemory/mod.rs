@@ -7,6 +7,7 @@ pub(crate) mod disk;
 pub(crate) mod existing;
 pub(crate) mod first_limit;
 pub(crate) mod headroom;
+pub(crate) mod limit;
 pub(crate) mod own_limit;
 pub(crate) mod ratio;
 pub(crate) mod reserved;

@@ -94,7 +94,8 @@ fn check_vertical_autoscaler_minimum(scene: &Scene, server: &Container) -> Optio
     let context = scene.context();
     let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
     let request = server.memory.request.as_ref().map(|request| request.bytes).or(server.memory.limit_bytes());
-    let needed = maxmemory.map(|bytes| context.derivation.limit_for(bytes)).into_iter().chain(request).min();
+    let limit = maxmemory.map(|bytes| context.derivation.smallest_limit_for_server(scene.workload(), server, bytes));
+    let needed = limit.into_iter().chain(request).min();
     let floor_clause = match scaler.min_request_bytes {
         None => "without a floor".to_owned(),
         Some(floor) if maxmemory.is_some() && Some(floor) < needed => {

@@ -108,7 +108,7 @@ mod tests {
             &tiny,
             "replica 10mb 0 0`, `client-output-buffer-limit pubsub 6mb 1536kb 60` and `maxmemory-clients 6mb`",
         );
-        advises::<Rule>(&tiny, "or raise the limit to 1021Mi");
+        advises::<Rule>(&tiny, "or raise the limit to 1024Mi");
         advises::<Rule>(
             &server_yaml("128Mi", "--maxmemory, 96mb, --save, ''"),
             "pubsub 12mb 3mb 60`, or raise the limit to 150Mi",

@@ -12,6 +12,7 @@ use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -169,8 +170,9 @@ fn advise_higher_limit_or_lower_maxmemory(
     limit: u64,
 ) -> Fix {
     let context = scene.context();
-    let sufficient_limit =
-        size::format_quantity(demand.smallest_limit_for_maxmemory(maxmemory, context.derivation.ratio));
+    let peak = demand.with_safety_margin().peak(maxmemory);
+    let sizing = Sizing::for_server(context.derivation, scene.workload(), server).with_peak(peak);
+    let sufficient_limit = size::format_quantity(sizing.limit(Need::Maxmemory(maxmemory), 0));
     let raise = AdviceOption::from(AdviceStep::RaiseLimit(sufficient_limit));
     let lower_maxmemory = demand.maxmemory(limit, context.derivation.ratio);
     if lower_maxmemory == 0 || demand.peak(lower_maxmemory) > limit {

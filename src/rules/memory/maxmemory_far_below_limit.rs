@@ -4,6 +4,7 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
@@ -91,9 +92,9 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             );
             let demand = Demand::of(workload, server, scene.expected_writes().unwrap_or(Writes::ASSUMED));
             let higher_maxmemory = size::format_redis_size(derived.min(demand.maxmemory(limit, derivation.ratio)));
-            let lower_limit = demand
-                .smallest_limit_for_maxmemory(maxmemory, derivation.ratio)
-                .max(derivation.smallest_limit_for_server(workload, server, maxmemory));
+            let lower_limit = Sizing::for_server(derivation, workload, server)
+                .with_peak(demand.with_safety_margin().peak(maxmemory))
+                .limit(Need::Maxmemory(maxmemory), 0);
             let fix = Fix::manual_from_options(vec![
                 AdviceStep::set_directive(size::MAXMEMORY, higher_maxmemory).into(),
                 AdviceStep::Memory(size::format_quantity(lower_limit)).into(),

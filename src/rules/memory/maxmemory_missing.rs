@@ -11,6 +11,7 @@ use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::live_check::estimate_limit_from_used_memory;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
@@ -232,9 +233,8 @@ fn suggest_derived_maxmemory(scene: &Scene, server: &Container) -> Fix {
     if reserved.lowest_maxmemory() <= bytes {
         return fix;
     }
-    let lowest = reserved.lowest_maxmemory();
     let needed_limit =
-        context.derivation.limit_that_derives(workload, server, lowest).max(context.derivation.limit_for(lowest));
+        Sizing::for_server(context.derivation, workload, server).limit(Need::Data(reserved.lowest_maxmemory()), 0);
     let is_refused = context.lifecycle == Lifecycle::Creating
         && !context.owned.contains(&server.name, size::MAXMEMORY)
         && (has_replicas(scene) || reserved.without_backlog().lowest_maxmemory() > bytes);

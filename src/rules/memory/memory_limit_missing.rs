@@ -17,6 +17,7 @@ use crate::rules::finding::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, GivenMemory, SettingGroup, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::own_limit::{OwnLimitReason, find_own_limit_reason};
 use crate::rules::maxmemory::size;
 use crate::rules::maxmemory::unwritten_limit::{
@@ -92,7 +93,8 @@ rule! {
     ///
     /// ## Fix safety
     /// The fix sets the limit to the request, or else to `default`. It never sets less than the server's own maxmemory requires,
-    /// which is the larger of maxmemory / ratio and 1.1 x maxmemory + 12 MiB. A lower request is raised with it.
+    /// which is at least maxmemory / ratio and 1.1 x maxmemory + 12 MiB. Under `derive: resilient` the limit also holds a fork, and
+    /// the output buffers that you have set. A lower request is raised with it.
     ///
     /// This is safe for a new workload. It is unsafe for a running server, which may already use more than its request, and would
     /// be killed by its first limit. So `plimsoll adopt` measures the data and records a limit, which the next rollout writes.
@@ -206,10 +208,11 @@ impl MemoryLimitMissing {
             return None;
         }
         let default = self.default.map(QuantityParam::bytes).or(scene.default_memory_limit())?;
-        let (mut limit, _) = self.choose_limit_from_request_or_default(server, Some(default))?;
-        if let Some(maxmemory) = maxmemory.value().filter(|maxmemory| maxmemory.value > 0) {
-            limit = limit.max(context.derivation.limit_for(maxmemory.value));
-        }
+        let (chosen, _) = self.choose_limit_from_request_or_default(server, Some(default))?;
+        let limit = match maxmemory.value().map_or(0, |setting| setting.value) {
+            0 => self.raise_limit_for_buffers(scene, server, chosen),
+            bytes => chosen.max(context.derivation.smallest_limit_for_server(scene.workload(), server, bytes)),
+        };
         if limit >= IMPLAUSIBLE_LIMIT_BYTES {
             return None;
         }
@@ -266,18 +269,14 @@ fn decide_safety_of_adding_limit(context: &Context, server: &Container, limit: u
     context.safe_on_create(&server.name, LIMIT_PATH)
 }
 
-/// Returns true if `limit` is an owned limit from which the server's maxmemory was derived. The limit must not change
-/// when the user takes that maxmemory over.
-fn was_maxmemory_derived_from_owned_limit(
-    context: &Context,
-    workload: &Workload,
-    server: &Container,
-    limit: u64,
-) -> bool {
+/// Returns true if `limit` is an owned limit that derives the server's maxmemory, to the MiB, or more. The limit must not
+/// change when the user takes that maxmemory over, or when a new release sizes limits differently.
+fn does_owned_limit_hold_maxmemory(context: &Context, workload: &Workload, server: &Container, limit: u64) -> bool {
     let Some(maxmemory) = server.config.as_ref().and_then(|config| config.maxmemory.value()) else { return false };
     context.owned.contains(&server.name, LIMIT_PATH)
         && memory_limit_before_update(context, server) == Some(limit)
-        && context.derivation.maxmemory_for(workload, server, limit) == Some(maxmemory.value)
+        && maxmemory.value <= context.derivation.ratio.of(limit)
+        && context.derivation.maxmemory_for(workload, server, limit) >= Some(maxmemory.value >> 20 << 20)
 }
 
 /// Returns the bytes that the Pod's own request leaves for `server`; `None` without one, or if another fix shares it.
@@ -312,9 +311,8 @@ fn describe_extra_memory_requirement(workload: &Workload, server: &Container) ->
     None
 }
 
-/// The smallest memory limit that a server's maxmemory or its measured data allows.
+/// The smallest memory limit that a server's maxmemory, its measured data or its output buffers allow.
 struct RequiredLimit {
-    /// The limit in bytes; 0 if the server has no maxmemory and its data was not measured.
     bytes: u64,
     /// The reason for the limit, such as `maxmemory 768mb needs 1024Mi`.
     reason: String,
@@ -336,7 +334,8 @@ impl MemoryLimitMissing {
             return advice;
         }
         let maxmemory = maxmemory.and_then(|maxmemory| maxmemory.value()).map_or(0, |setting| setting.value);
-        let needed = if maxmemory > 0 { context.derivation.limit_for(maxmemory) } else { 0 };
+        let needed =
+            if maxmemory > 0 { context.derivation.smallest_limit_for_server(workload, server, maxmemory) } else { 0 };
         let needed_reason = format!(
             "maxmemory {} needs {}",
             size::format_maxmemory_as_configured(server, maxmemory),
@@ -368,8 +367,25 @@ impl MemoryLimitMissing {
                 "set the memory limit and the request to {limit_guideline}: {text} is too small for a server"
             ));
         }
-        let required = RequiredLimit { bytes: needed, reason: needed_reason, maxmemory };
+        let mut required = RequiredLimit { bytes: needed, reason: needed_reason, maxmemory };
+        if needed == 0 {
+            required.bytes = self.raise_limit_for_buffers(scene, server, bytes);
+            required.reason = format!("its output buffers need {}", size::format_quantity(required.bytes));
+        }
         self.fix_by_setting_memory_limit(context, workload, server, bytes, text, required)
+    }
+
+    /// Raises `chosen` until it holds the owner's output buffers beside the derived maxmemory. A size that the server
+    /// already runs with, or that a command gave it, stays.
+    fn raise_limit_for_buffers(&self, scene: &Scene, server: &Container, chosen: u64) -> u64 {
+        let context = scene.context();
+        let is_settled = self.given.is_some()
+            || context.owned.contains(&server.name, LIMIT_PATH)
+            || context.owned.is_waiting(&server.name, LIMIT_PATH);
+        if is_settled || context.derivation.maxmemory(chosen).is_none() {
+            return chosen;
+        }
+        Sizing::for_server(context.derivation, scene.workload(), server).limit(Need::Data(0), chosen)
     }
 
     /// Returns the fix that sets the memory limit to the chosen size, or to the required size if that is higher. The
@@ -384,7 +400,7 @@ impl MemoryLimitMissing {
         required: RequiredLimit,
     ) -> Fix {
         let RequiredLimit { bytes: needed, reason: needed_reason, maxmemory } = required;
-        let needed = if was_maxmemory_derived_from_owned_limit(context, workload, server, chosen_bytes) {
+        let needed = if does_owned_limit_hold_maxmemory(context, workload, server, chosen_bytes) {
             chosen_bytes
         } else {
             needed

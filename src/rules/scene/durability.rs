@@ -12,6 +12,7 @@ use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
 use crate::rules::door::Door;
 use crate::rules::finding::Fix;
 use crate::rules::maxmemory::disk::max_data_copies_on_disk;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;
 use crate::rules::precaution::Precaution;
 use crate::rules::remedy::{AdviceOption, Suggestion};
@@ -139,8 +140,11 @@ impl Scene<'_> {
         let (maxmemory, limit) = (server.config.as_ref()?.maxmemory.value()?.value, server.memory.limit_bytes()?);
         let fits_now = Some(maxmemory) <= context.derivation.maxmemory_for(self.workload(), server, limit);
         let is_own = !context.owned.contains(&server.name, size::MAXMEMORY);
-        (is_own && fits_now && Some(maxmemory) > context.derivation.maxmemory(limit))
-            .then(|| AdviceStep::RaiseLimit(size::format_quantity(context.derivation.limit_for(maxmemory))))
+        if !is_own || !fits_now || Some(maxmemory) <= context.derivation.maxmemory(limit) {
+            return None;
+        }
+        let sizing = Sizing::for_server(context.derivation, self.workload(), server).forking();
+        Some(AdviceStep::RaiseLimit(size::format_quantity(sizing.limit(Need::Maxmemory(maxmemory), 0))))
     }
 
     /// Suggests turning persistence off. Returns `None` if the keys must be kept, or if replicas would copy a master

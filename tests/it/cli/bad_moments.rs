@@ -82,7 +82,7 @@ fn burst_warning_uses_the_patched_workload_and_skips_baseline() {
     let mut replica = documents(&read("replica-buffer")).pop().unwrap();
     replica["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "64Mi"}});
     for (set, cure) in [
-        (set_of("subscriber-buffer"), "raise the limit to 157Mi and the request with it"),
+        (set_of("subscriber-buffer"), "raise the limit to 160Mi and the request with it"),
         (replica, "(its master needs the same line)"),
     ] {
         let (_, verdict) = Namespace::with_only("production", &MEMORY_RULES).apply(&set, None);

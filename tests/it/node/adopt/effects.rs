@@ -135,7 +135,7 @@ fn a_small_replica_is_not_bounded(fleet: &Fleet) {
     fleet.follow("small-0", "grown-0");
     has_step(&fleet.adopt(&["-A"]), "small", "raise-limit", "its master grown-0 may hold 96mb");
     // Here the master is known only from the manifests.
-    says(&fleet.adopt_one("small", &NOW), 0, "raise the limit to 256Mi first");
+    says(&fleet.adopt_one("small", &NOW), 0, "raise the limit to 128Mi first");
     assert_eq!(fleet.maxmemory_of("small-0"), "0");
     fleet.shell("small-0", "redis-cli replicaof no one").done();
 }
