@@ -19,6 +19,8 @@ pub(crate) struct StartFile {
     pub(crate) default_path: &'static str,
     /// The init container that writes the configuration, if the Pod has it.
     pub(crate) init_container: &'static str,
+    /// The environment variable from which that container writes a maxmemory before it includes the file.
+    pub(crate) maxmemory_variable: &'static str,
     /// A part of the name of each image whose entrypoint writes the configuration.
     pub(crate) image: &'static str,
     /// The cost of a maxmemory in the live field if the Pods can't get this file.

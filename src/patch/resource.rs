@@ -66,6 +66,16 @@ pub(crate) fn has_marked_value(resource: &Value, field: &ResourceField, entry: &
     field.read_all_values(resource).iter().any(|value| are_equal_values_or_quantities(value, &entry.set))
 }
 
+/// Returns the entries whose whole list is missing, as when an older CRD lacks it and the API server has pruned it.
+pub(crate) fn read_entries_dropped_by_crd(resource: &Value) -> FieldEntries {
+    let mut dropped = FieldMark::read(resource).waiting;
+    dropped.retain(|field, _| {
+        field.is_applied_without_restart()
+            && field.directive_list_pointer().is_some_and(|list| list.find(resource).is_none())
+    });
+    dropped
+}
+
 /// Returns true if `field` is as the user wrote it before Plimsoll changed it.
 pub(crate) fn has_users_original_value(resource: &Value, field: &ResourceField, entry: &Entry) -> bool {
     match (field.read_effective_value(resource), users_original_value(entry)) {

@@ -75,6 +75,12 @@ pub(crate) fn record_start_lines(pod: &mut Value, lines: &[String]) -> Result<()
     edit::set(pod, &at, Value::from(lines.join("\n") + "\n")).map(drop)
 }
 
+/// Returns true if the operator's init container writes a maxmemory itself, which the start file would override.
+pub(crate) fn has_operators_maxmemory(pod: &Value, file: &StartFile) -> bool {
+    let init = array_at(pod, "/spec/initContainers").iter().find(|container| container["name"] == file.init_container);
+    init.is_some_and(|init| array_at(init, "/env").iter().any(|entry| entry["name"] == file.maxmemory_variable))
+}
+
 fn find_container(pod: &Value, list: &str, name: &str) -> Option<Pointer> {
     Some(Pointer::new(list).key(array_at(pod, list).iter().position(|container| container["name"] == name)?))
 }
@@ -121,6 +127,7 @@ mod tests {
         variable: "FILE",
         default_path: "/conf/own.conf",
         init_container: "init",
+        maxmemory_variable: "MAX",
         image: "opstree/redis",
         cost_without: "",
     };

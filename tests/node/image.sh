@@ -115,7 +115,7 @@ if [[ ${NODE_NAME:-} == plimsoll-shapes-* ]]; then
     image stack docker.io/redis/redis-stack-server:7.2.0-v20 '"Cmd": ["start-like-stack"]' layer.tar "$hash"
     image copier example.com/copier:1 '"Entrypoint": ["cp", "-rL", "/source/.", "/target"]' layer.tar "$hash"
 fi
-if [[ ${NODE_NAME:-} == plimsoll-readme-* ]]; then
+if [[ ${NODE_NAME:-} == plimsoll-readme-* || ${NODE_NAME:-} == plimsoll-operator-* ]]; then
     image opstree quay.io/opstree/redis:v7.0.15 '"WorkingDir": "/data", "Entrypoint": ["start-like-opstree"]' layer.tar "$hash"
 fi
 # `make test-all` names the image of `make image`; else the same script wraps the program under test.

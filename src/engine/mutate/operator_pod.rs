@@ -1,14 +1,17 @@
 //! Gives the Pod of a known operator a start value: a maxmemory from its first second, although the operator sends the
 //! resource's only later. The value comes from the resource, because a child may keep an annotation that is gone there.
+//! The server must be able to keep it, since an operator may be down, or too old to send anything.
 
 use serde_json::Value;
 
 use crate::engine::adoption::may_give_pods_maxmemory;
+use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
 use crate::kubernetes::{Lookup, ObjectRef, text_at};
 use crate::operators::{find_operator_of_resource, find_owning_operator_resource};
-use crate::patch::start_file::{StartFilePlan, record_start_lines};
+use crate::patch::resource::{FieldEntries, read_entries_dropped_by_crd, with_fields_written};
+use crate::patch::start_file::{StartFilePlan, has_operators_maxmemory, record_start_lines};
 use crate::patch::{self, Key, Mark};
 use crate::policy::{Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -39,7 +42,9 @@ pub(super) fn with_start_value(
     pod: &Value,
 ) -> Option<Value> {
     let delivery = find_operator_of_resource(resource)?.late_delivery()?;
-    let resource = review.surroundings.inventory.object(resource).found()?;
+    let stored = review.surroundings.inventory.object(resource).found()?;
+    let dropped = read_entries_dropped_by_crd(stored);
+    let resource = &with_fields_written(stored, dropped.iter().map(|(field, entry)| (field, &entry.set)))?;
     let components = expand_components(resource, review.surroundings);
     let component = find_component(&components, text_at(child, "/metadata/name"))?;
     let policy = component.policy(policies, resource);
@@ -49,8 +54,23 @@ pub(super) fn with_start_value(
     let server = &component.operator_generated_redis_server()?.name;
     let model = review.surroundings.read_draft(pod)?;
     let limit = model.containers.iter().find(|container| container.name == *server)?.memory.most_bytes();
-    let maxmemory = size::format_redis_size(choose_maxmemory(policy, resource, component, limit)?);
-    let mut directives = vec![StartDirective { name: MAXMEMORY, value: maxmemory }];
+    let maxmemory = match read_live_directive(resource, component, MAXMEMORY) {
+        Some(value) => {
+            let sent = size::parse_redis_size(&value).filter(|bytes| *bytes > 0)?;
+            let derived = derive_for_limit(policy, resource, component, limit);
+            if was_dropped_for_higher_limit(&dropped, component) {
+                derived.unwrap_or(sent)
+            } else {
+                // The resource's maxmemory follows a raised limit only after the rollout.
+                sent.max(derived.unwrap_or(0))
+            }
+        }
+        None if delivery.file.as_ref().is_some_and(|file| has_operators_maxmemory(pod, file)) => return None,
+        None => {
+            Measurement::read_if_adopted(resource)?.maxmemory_for_next_pod(server, limit, policy.derivation.ratio)?
+        }
+    };
+    let mut directives = vec![StartDirective { name: MAXMEMORY, value: size::format_redis_size(maxmemory) }];
     // Without its eviction policy, a full cache would refuse writes until the operator reconciles.
     let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber].map(OutputBufferClass::directive_name);
     for name in std::iter::once("maxmemory-policy").chain(buffers) {
@@ -73,16 +93,19 @@ pub(super) fn with_start_value(
     Some(pod)
 }
 
-/// The resource's maxmemory may rise while the Pod lives, and a restart under the old one would evict keys. So the Pod
-/// starts with the highest that is allowed, and the operator lowers it. Nobody lowers an adopted one.
-fn choose_maxmemory(policy: &Policy, resource: &Value, component: &ComponentModel, limit: Option<u64>) -> Option<u64> {
-    let ratio = policy.derivation.ratio;
-    let Some(value) = read_live_directive(resource, component, MAXMEMORY) else {
-        let server = component.operator_generated_redis_server()?;
-        return Measurement::read_if_adopted(resource)?.maxmemory_for_next_pod(&server.name, limit, ratio);
-    };
-    let sent = size::parse_redis_size(&value).filter(|bytes| *bytes > 0)?;
-    Some(sent.max(limit.map_or(0, |limit| ratio.of(limit) >> 20 << 20)))
+/// Derives a maxmemory for the Pod's limit, by the resource's percentage if it has one. Only the component's model shows
+/// whether the server forks.
+fn derive_for_limit(policy: &Policy, resource: &Value, component: &ComponentModel, limit: Option<u64>) -> Option<u64> {
+    let server = component.operator_generated_redis_server()?;
+    effective_maxmemory_derivation(policy, resource).maxmemory_for(&component.model, server, limit?)
+}
+
+/// Returns true if the resource's limit has fallen since its maxmemory was dropped. No update adjusts such an entry.
+fn was_dropped_for_higher_limit(dropped: &FieldEntries, component: &ComponentModel) -> bool {
+    let Some(limit) = component.server_memory_limit_bytes() else { return false };
+    dropped
+        .iter()
+        .any(|(field, entry)| field.directive_name_or_path_in_block() == MAXMEMORY && entry.limit_bytes() > Some(limit))
 }
 
 /// Returns the value that the operator sends for a directive, if the server accepts it.

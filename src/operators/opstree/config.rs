@@ -25,6 +25,7 @@ pub(super) const START_FILE: StartFile = StartFile {
     variable: "EXTERNAL_CONFIG_FILE",
     default_path: "/etc/redis/external.conf.d/redis-additional.conf",
     init_container: "init-config",
+    maxmemory_variable: "REDIS_MAX_MEMORY",
     image: "opstree/redis",
     cost_without: "a server starts without maxmemory, unless you set it in additionalRedisConfig too",
 };

@@ -25,6 +25,7 @@ mod rehearsals;
 mod running;
 mod shapes;
 mod sized;
+mod start_value;
 mod upgrade;
 
 use std::fs;

@@ -75,12 +75,12 @@ pub(super) fn assert_resources_are_bounded(shop: &Shop) {
 
     shop.shell("kubectl delete pod -n made cart-0 feeds-leader-0 feeds-follower-0 --grace-period=1").done();
     shop.await_output(ADOPT, "5 workloads: 5 bounded.");
-    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod))[..3], [55, 96, 96]);
+    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod))[..3], [55, 60, 60]);
     let audit = shop.shell("plimsoll audit -n made").stdout;
     assert!(!audit.contains("without maxmemory") && audit.contains("0 will run out"), "{audit}");
 
     shop.shell(&format!("{ADOPT} --undo --yes")).done();
-    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod)), [0, 96, 96, 55, 55]);
+    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod)), [0, 60, 60, 55, 55]);
     assert_eq!(stored("redis", "cart")["metadata"]["annotations"]["plimsoll.dev/adopt"], "");
     shop.await_output(ADOPT, "1 to adopt");
     shop.shell("kubectl delete statefulsets --all -n made").done();
