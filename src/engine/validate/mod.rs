@@ -16,6 +16,7 @@ mod missing_config_map;
 mod neighbours;
 pub(super) mod next_rollout;
 mod pruned_config_map;
+mod raised_maxmemory;
 pub(super) mod ratchet;
 pub(super) mod recorded_findings;
 mod requests;

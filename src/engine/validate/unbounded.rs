@@ -1,9 +1,10 @@
 //! The first warnings of an answer, which name each server that is admitted without a maxmemory, or with one that
-//! may override its owner's.
+//! may override its owner's or not outlast a restart.
 
 use super::answer::select_findings_with_action;
 use super::neighbours::inventory_before_request;
 use super::pruned_config_map::describe_risk_after_pruning;
+use super::raised_maxmemory::describe_raise_above_start_value;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
@@ -40,6 +41,7 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
         messages.extend(describe_unbounded_data(review));
         messages.extend(describe_adoption_before_rollout(policies, policy, review));
     }
+    messages.extend(describe_raise_above_start_value(policy, review));
     messages.extend(describe_unknown_images(policies, review));
     messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
 }

@@ -14,6 +14,8 @@ use crate::support::settings::TestSettings;
 
 const OPSTREE: &str = "redis.redis.opstreelabs.in/v1beta2";
 const IMAGE: &str = "quay.io/opstree/redis:v7.0.15";
+const LARGER: &str = "spec: {kubernetesConfig: {resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}}}";
+const STARTS_LOWER: &str = "a restarted container may start lower";
 
 fn shop() -> Shop {
     Shop::under(TestSettings::recommended().policies())
@@ -65,6 +67,15 @@ fn opstree_child(resource: &Value) -> Value {
     made_by(resource, "cart", &json!({"name": "cart", "image": IMAGE}))
 }
 
+fn child_with_limit(resource: &Value, limit: &str) -> Value {
+    made_by(resource, "cart", &json!({"name": "cart", "image": IMAGE, "resources": {"limits": {"memory": limit}}}))
+}
+
+#[track_caller]
+fn first_start_line(resource: &Value, limit: &str) -> String {
+    NewPod::admit(&shop(), &child_with_limit(resource, limit), &[resource]).start_lines()[0].to_owned()
+}
+
 fn failover_child(resource: &Value) -> Value {
     made_by(resource, "rfr-cart", &json!({"name": "redis", "image": "redis:7.2.4", "command": ["redis-server"]}))
 }
@@ -108,11 +119,11 @@ impl NewPod {
 }
 
 #[test]
-fn an_opstree_pod_starts_with_the_highest_allowed_maxmemory_and_the_resources_policy() {
+fn an_opstree_pod_starts_with_the_derived_maxmemory_and_the_resources_policy() {
     let resource = shop().create(&sending("maxmemory-policy allkeys-lru")).stored;
     let pod = NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]);
     let lines = pod.start_lines();
-    assert_eq!(lines[..2], ["maxmemory 192mb", "maxmemory-policy allkeys-lru"]);
+    assert_eq!(lines[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
     assert!(lines.iter().any(|line| line.starts_with("client-output-buffer-limit pubsub 25mb")), "{lines:?}");
     assert_eq!(pod.object["spec"]["containers"][0]["env"][0]["name"], "EXTERNAL_CONFIG_FILE");
     assert_eq!(pod.args(), "");
@@ -122,10 +133,86 @@ fn an_opstree_pod_starts_with_the_highest_allowed_maxmemory_and_the_resources_po
 }
 
 #[test]
+fn a_pod_with_a_raised_limit_starts_with_the_value_that_its_resource_gets_later() {
+    let raised = shop().admit(&opstree("Redis", LARGER), Some(&shop().create(&opstree("Redis", "{}")).stored));
+    assert!(raised.at("/spec/redisConfig/dynamicConfig").to_string().contains("maxmemory 116mb"), "{raised:?}");
+    assert_eq!(first_start_line(&raised.stored, "512Mi"), "maxmemory 238mb");
+
+    let child = [child_with_limit(&raised.stored, "512Mi")];
+    let followed = shop().with(&child).admit(&raised.stored, Some(&raised.stored));
+    assert!(followed.at("/spec/redisConfig/dynamicConfig").to_string().contains("maxmemory 238mb"), "{followed:?}");
+    assert!(!followed.warnings.contains(STARTS_LOWER), "{}", followed.warnings);
+}
+
+#[test]
+fn a_percentage_is_kept_at_the_start() {
+    let asking =
+        |percent: u8| opstree("Redis", &format!("spec: {{redisConfig: {{maxMemoryPercentOfLimit: {percent}}}}}"));
+    let gate_on = |resource: &Value| {
+        let init = "{name: init-config, env: [{name: REDIS_MAX_MEMORY, value: '67108864'}]}";
+        edited(&opstree_child(resource), &format!("spec: {{template: {{spec: {{initContainers: [{init}]}}}}}}"))
+    };
+    let created = shop().create(&asking(25)).stored;
+    for child in [gate_on(&created), opstree_child(&created)] {
+        assert_eq!(NewPod::admit(&shop(), &child, &[&created]).start_lines()[0], "maxmemory 64mb");
+    }
+    for older in [asking(25), adopted(&asking(25), "cart")] {
+        assert!(!NewPod::admit(&shop(), &gate_on(&older), &[&older]).is_patched, "{older}");
+    }
+    assert_eq!(first_start_line(&shop().create(&asking(90)).stored, "256Mi"), "maxmemory 192mb");
+}
+
+#[test]
+fn a_pod_starts_with_the_recorded_values_that_an_old_crd_has_dropped() {
+    let prune = |resource: &Value| edited(resource, "spec: {redisConfig: null}");
+    let cache = opstree("Redis", "metadata: {annotations: {plimsoll.dev/purpose: cache}}");
+    let stored = prune(&shop().create(&cache).stored);
+    let pod = NewPod::admit(&shop(), &opstree_child(&stored), &[&stored]);
+    assert_eq!(pod.start_lines()[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
+
+    let applied_again = prune(&shop().admit(&cache, Some(&stored)).stored);
+    assert_eq!(first_start_line(&applied_again, "256Mi"), "maxmemory 116mb");
+    for (limit, line) in [("128Mi", "maxmemory 55mb"), ("512Mi", "maxmemory 238mb")] {
+        let change = format!("spec: {{kubernetesConfig: {{resources: {{limits: {{memory: {limit}}}}}}}}}");
+        assert_eq!(first_start_line(&edited(&stored, &change), limit), line);
+    }
+
+    // This CRD keeps the list, so the server may have run without the recorded value.
+    let own_list = edited(&stored, "spec: {redisConfig: {dynamicConfig: [hz 20]}}");
+    assert!(!NewPod::admit(&shop(), &opstree_child(&own_list), &[&own_list]).is_patched);
+}
+
+#[test]
+fn a_raise_that_replaces_no_pod_gets_the_first_warning() {
+    let custom = |line: &str| failover(&format!("spec: {{redis: {{customConfig: [{line}]}}}}"));
+    for (stored, new) in [
+        (sending("maxmemory 20mb"), sending("maxmemory 50mb")),
+        (shop().create(&sending("maxmemory 20mb")).stored, sending("maxmemory 50mb")),
+        (custom("maxmemory 20mb"), custom("maxmemory 50mb")),
+    ] {
+        let raised = shop().admit(&new, Some(&stored));
+        let first = raised.warnings.lines().next().unwrap_or_default();
+        assert!(
+            first.contains("cart: maxmemory rises from 20mb to 50mb") && first.contains(STARTS_LOWER),
+            "{raised:?}"
+        );
+    }
+    let owned = shop().create(&opstree("Redis", "{}")).stored;
+    shop().admit(&sending("maxmemory 150mb"), Some(&owned)).warns("rises from 116mb to 150mb");
+
+    let rolled =
+        edited(&sending("maxmemory 80mb"), "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v7.4.0'}}");
+    for new in [sending("maxmemory 20mb"), sending("maxmemory 50mb, hz 20"), rolled] {
+        let updated = shop().admit(&new, Some(&sending("maxmemory 50mb")));
+        assert!(!updated.warnings.contains(STARTS_LOWER), "{}", updated.warnings);
+    }
+}
+
+#[test]
 fn a_line_that_redis_refuses_never_reaches_the_start_file() {
     let resource = sending("maxmemory 100mb, \"maxmemory-policy allkeys-lru\\nport 1\"");
     let pod = NewPod::admit(&shop(), &opstree_child(&resource), &[&resource]);
-    assert_eq!(pod.start_lines()[0], "maxmemory 192mb");
+    assert_eq!(pod.start_lines()[0], "maxmemory 116mb");
     assert!(pod.start_lines()[1..].iter().all(|line| line.starts_with("include ")), "{:?}", pod.start_lines());
 }
 
@@ -165,7 +252,7 @@ fn a_replacement_pod_gets_the_adoption_of_the_resource_and_never_that_of_a_child
 fn a_failover_pod_starts_with_the_maxmemory_that_its_operator_sends_later() {
     let resource = failover("spec: {redis: {customConfig: [maxmemory 100mb, maxmemory-policy allkeys-lfu]}}");
     let pod = NewPod::admit(&shop(), &failover_child(&resource), &[&resource]);
-    assert_eq!(pod.args(), "redis-server --maxmemory 192mb --maxmemory-policy allkeys-lfu");
+    assert_eq!(pod.args(), "redis-server --maxmemory 116mb --maxmemory-policy allkeys-lfu");
 }
 
 #[test]
@@ -240,10 +327,9 @@ fn a_resource_whose_pods_can_get_no_start_value_is_told_so() {
 
 #[test]
 fn an_empty_patch_is_advised_only_where_it_reaches_the_servers() {
-    let raise = "spec: {kubernetesConfig: {resources: {limits: {memory: 512Mi}, requests: {memory: 512Mi}}}}";
     for (kind, step) in [("Redis", "kubectl patch redis cart"), ("RedisCluster", "It rises at the next one")] {
         let stored = shop().create(&opstree(kind, "{}")).stored;
-        let raised = shop().admit(&opstree(kind, raise), Some(&stored));
+        let raised = shop().admit(&opstree(kind, LARGER), Some(&stored));
         raised.warns(step);
         assert_eq!(raised.warnings.contains("kubectl patch"), kind == "Redis");
     }
