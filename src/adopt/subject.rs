@@ -15,7 +15,7 @@ use crate::kubernetes::Quantity;
 use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::operators::ResourceField;
+use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
@@ -177,11 +177,26 @@ impl AdoptionCandidate {
         is_never_sent && self.obstacle.is_none() && configured.is_some_and(|bytes| running < bytes.min(highest))
     }
 
-    /// Lists the Pods of an operator's workload that would lose their maxmemory at a restart.
+    /// Returns the start value of a server's next Pod, if the server still runs with a higher start value.
+    pub(super) fn find_lower_start_value(&self, server: &QueriedServer) -> Option<u64> {
+        let running = server.info.as_ref().ok()?.maxmemory;
+        let container = self.find_server_container(&server.container)?;
+        let operator = find_operator_of_resource(&ObjectRef::of(&self.stored));
+        let derivation = match operator.and_then(|operator| operator.read_maxmemory_percent(&self.stored)) {
+            Some(percent) => self.derivation.with_asked_percent(percent),
+            None => self.derivation,
+        };
+        let derived = server.limit.and_then(|limit| derivation.maxmemory_for(&self.workload, container, limit));
+        let next = configured_nonzero_maxmemory(container)?.max(derived.unwrap_or(0));
+        (running > next && server.start_maxmemory == Some(running)).then_some(next)
+    }
+
+    /// Lists the Pods of an operator's workload that would lose their maxmemory at a restart, or keep one that is too high.
     pub(super) fn list_pods_without_start_value(&self, servers: &[QueriedServer]) -> Vec<String> {
         let mut pods = Vec::new();
         for server in servers {
-            if server.start_maxmemory.is_none() && self.find_maxmemory_of_replacement_pod(server).is_none() {
+            let has_none = server.start_maxmemory.is_none() && self.find_maxmemory_of_replacement_pod(server).is_none();
+            if has_none || self.find_lower_start_value(server).is_some() {
                 pods.push(server.pod.clone());
             }
         }

@@ -54,7 +54,7 @@ pub(crate) fn read_workload_histories(
             .iter()
             .any(|incident| matches!(incident.kind, IncidentKind::OlderRevision | IncidentKind::WithoutPlan))
         {
-            add_suspects_to_oom_kills(&mut incidents, workload);
+            add_suspects_to_oom_kills(&mut incidents, workload, &workload_pods);
         }
         incidents.extend(find_sentinels_on_one_node(workload, &workload_pods));
         histories.push(WorkloadHistory {

@@ -1,5 +1,6 @@
 //! Names what can have killed a server whose maxmemory fits its limit.
 
+use super::pods::PodState;
 use crate::diagnosis::{RecoveryCommand, RecoveryStep};
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
@@ -22,7 +23,7 @@ struct KilledServer<'a> {
     answers: Option<&'a Answers>,
 }
 
-pub(super) fn add_suspects_to_oom_kills(incidents: &mut [Incident], workload: &ManifestWorkload) {
+pub(super) fn add_suspects_to_oom_kills(incidents: &mut [Incident], workload: &ManifestWorkload, pods: &[&PodState]) {
     let model = &workload.workload;
     for incident in
         incidents.iter_mut().filter(|incident| incident.is_current_oom_kill() && incident.explanation.is_none())
@@ -37,11 +38,19 @@ pub(super) fn add_suspects_to_oom_kills(incidents: &mut [Incident], workload: &M
             continue;
         }
         let answers = live.map(|live| &live.answers).filter(|answers| answers.info.number(MAXMEMORY).is_some());
-        let killed = KilledServer { maxmemory, limit, forks: ForkBehavior::for_server(model, server), answers };
+        let start = pods.iter().find(|state| state.name.name == *pod).and_then(|state| state.start_maxmemory);
+        let start = start.unwrap_or(0).max(maxmemory);
+        let forks = ForkBehavior::for_server(model, server);
+        let mut suspects = KilledServer { maxmemory: start, limit, forks, answers }.describe_suspects();
+        if start > maxmemory {
+            let [start, sent] = [start, maxmemory].map(size::format_redis_size);
+            suspects =
+                format!("it starts with maxmemory {start}, and its operator may not have sent {sent}; {suspects}");
+        }
         let is_down = incident.is_down && answers.is_none();
         let at_start =
             if is_down { ". If it dies at every start, it loads more data than its limit holds" } else { "" };
-        incident.explanation = Some(killed.describe_suspects() + at_start);
+        incident.explanation = Some(suspects + at_start);
         if !is_down {
             incident.check_of_suspects = plan_search_for_large_keys(workload, pod);
         }

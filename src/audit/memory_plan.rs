@@ -72,7 +72,7 @@ pub(super) fn find_lowered_limit(workload: &ManifestWorkload, pods: &[&PodState]
 }
 
 pub(super) fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState) -> bool {
-    if pod.has_start_value {
+    if pod.start_maxmemory.is_some() {
         return true;
     }
     let model = pod.object.as_ref().and_then(|pod| Workload::read(pod, workload.inventory_without_operator_objects()));

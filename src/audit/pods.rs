@@ -53,7 +53,8 @@ pub(super) struct PodState {
     pub(super) unready_containers: Vec<String>,
     pub(super) failing_containers: Vec<FailingContainer>,
     pub(super) missed_plan: Option<MissedPlan>,
-    pub(super) has_start_value: bool,
+    /// The start value that the webhook has given the Pod.
+    pub(super) start_maxmemory: Option<u64>,
     /// Who has changed the Pod's resources.
     pub(super) resizer: Option<&'static str>,
     /// The whole Pod object, which is kept if the Pod may differ from its workload's template.
@@ -212,7 +213,7 @@ impl PodState {
                 .filter_map(|status| FailingContainer::from_container_status(pod, status))
                 .collect(),
             missed_plan: MissedPlan::detect_in_pod(pod),
-            has_start_value: crate::workload::read_start_maxmemory(pod).is_some(),
+            start_maxmemory: crate::workload::read_start_maxmemory(pod),
             resizer: crate::kubernetes::managers::describe_resizer(pod),
             object: None,
         })

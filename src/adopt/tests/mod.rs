@@ -3,6 +3,7 @@
 mod first_limits;
 mod peaks;
 mod sizes;
+mod start_values;
 mod steps;
 
 use std::sync::Arc;

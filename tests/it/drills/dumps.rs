@@ -132,7 +132,14 @@ fn the_audit_names_each_pod_that_starts_without_its_maxmemory() {
     for pod in objects.iter_mut().filter(|object| object["kind"] == "Pod") {
         pod["metadata"]["annotations"] = json!({"plimsoll.dev/start-conf": "maxmemory 192mb\n"});
     }
-    assert_eq!(find(json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string()), None);
+    let started = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
+    assert_eq!(find(started.clone()), None);
+    let incidents = audit(started)["incidents"].to_string();
+    assert!(
+        incidents.contains("it starts with maxmemory 192mb, and its operator may not have sent 116mb"),
+        "{incidents}"
+    );
+    assert!(incidents.contains("A fork is likely"), "{incidents}");
 }
 
 #[test]
