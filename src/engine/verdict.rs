@@ -111,6 +111,8 @@ pub struct Judged {
     pub unapplied: Option<String>,
     /// The action that `--fail-on` counts, if that is not `action`.
     pub(crate) counted_action: Option<Action>,
+    /// True if the finding fails no run, because its rule is newer than the policy's pin.
+    pub(crate) is_advisory: bool,
     /// The message apart from its assumptions; `None` at admission, or if the finding assumes nothing.
     pub(crate) assumed: Option<MessageWithAssumptions>,
     /// The short form of the finding's text; empty at admission.
@@ -129,6 +131,7 @@ impl Judged {
             patches: Vec::new(),
             unapplied: None,
             counted_action: None,
+            is_advisory: false,
             assumed: None,
             brief: BriefText::default(),
             needs_consent: false,

@@ -81,7 +81,9 @@ impl FixSelection {
     }
 
     pub(super) fn finding_fails_check(&self, judged: &Judged) -> bool {
-        judged.suppressed_by.is_none() && self.gate.fails(judged.finding.severity, judged.action_for_fail_on())
+        judged.suppressed_by.is_none()
+            && !judged.is_advisory
+            && self.gate.fails(judged.finding.severity, judged.action_for_fail_on())
     }
 
     pub(super) fn fails_check(&self, fixable: &FixableFinding) -> bool {

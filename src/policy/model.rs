@@ -58,6 +58,8 @@ pub(crate) struct RuleSetting {
     pub(super) severities: BTreeMap<Severity, FindingActions>,
     /// True if the rule applies only to servers whose purpose is `cache`.
     pub(crate) is_only_for_caches: bool,
+    /// True if the rule is newer than the policy's pin, so that it at most warns, and fails no run.
+    pub(super) is_advisory: bool,
 }
 
 /// The actions for a finding. `otherwise` applies if `action` is `mutate` and the finding can't be fixed.
@@ -71,13 +73,21 @@ impl RuleSetting {
     /// Returns this rule's action, such as `mutate`, for a finding of this severity, and its fallback action if the
     /// finding can't be fixed.
     pub(crate) fn actions_for_severity(&self, severity: Severity) -> FindingActions {
-        self.severities.get(&severity).copied().unwrap_or(self.response)
+        self.cap_if_advisory(self.severities.get(&severity).copied().unwrap_or(self.response))
+    }
+
+    fn cap_if_advisory(&self, response: FindingActions) -> FindingActions {
+        if !self.is_advisory {
+            return response;
+        }
+        let action = response.action.min(Action::Warn);
+        FindingActions { action, otherwise: response.otherwise.min(action) }
     }
 
     /// Returns true if, for at least one severity, this rule's action and fallback action satisfy `predicate`.
     pub(crate) fn actions_match_for_any_severity(&self, predicate: impl Fn(FindingActions) -> bool) -> bool {
         if self.severities.is_empty() {
-            return predicate(self.response);
+            return predicate(self.cap_if_advisory(self.response));
         }
         Severity::ALL.into_iter().any(|severity| predicate(self.actions_for_severity(severity)))
     }
@@ -122,6 +132,19 @@ impl Policy {
             let response = setting.actions_for_severity(severity);
             (response.action, response.otherwise)
         })
+    }
+
+    /// Returns true if the rule is newer than the policy's pin, so that its findings fail no run and get no fix.
+    pub(crate) fn is_advisory(&self, rule_id: &str) -> bool {
+        self.rules.get(rule_id).is_some_and(|setting| setting.is_advisory)
+    }
+
+    /// Sets the pin, and compares each rule with it.
+    pub(super) fn pin(&mut self, pin: Option<Ruleset>) {
+        self.ruleset = pin;
+        for setting in self.rules.values_mut() {
+            setting.is_advisory = !Ruleset::in_force(pin).has_rule_since(setting.info.since);
+        }
     }
 
     /// Returns the action and the fallback action for a violation.

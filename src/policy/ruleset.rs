@@ -17,6 +17,11 @@ impl Ruleset {
         pin.map_or(Self::CURRENT, |pin| pin.clamp(Self::OLDEST, Self::CURRENT))
     }
 
+    /// Returns true if this ruleset has a rule that the version `since` introduced.
+    pub(super) fn has_rule_since(self, (major, minor): (u16, u16)) -> bool {
+        self >= Self(major, minor)
+    }
+
     /// Returns a warning if this pin acts as another. That is no error, because another version may have written it.
     pub(crate) fn format_warning_if_unknown(self) -> Option<String> {
         let (in_force, newest) = (Self::in_force(Some(self)), Self::CURRENT);
@@ -79,6 +84,12 @@ mod tests {
             assert_eq!((Ruleset::in_force(Some(pin)), pin.format_warning_if_unknown().is_some()), (in_force, warns));
         }
         assert_eq!(Ruleset::in_force(None), newest);
+    }
+
+    #[test]
+    fn the_newest_ruleset_has_every_rule() {
+        assert!(crate::rules::entries().all(|entry| Ruleset::CURRENT.has_rule_since(entry.info.since)));
+        assert!(Ruleset::OLDEST.has_rule_since((0, 11)) && !Ruleset::OLDEST.has_rule_since((0, 12)));
     }
 
     #[test]

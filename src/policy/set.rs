@@ -152,7 +152,7 @@ impl Policies {
         {
             *fallback = profile;
         }
-        fallback.ruleset = defaults.ruleset;
+        fallback.pin(defaults.ruleset);
         fallback.write_to = defaults.write_to;
         fallback.images.clone_from(&defaults.images);
         fallback.exceptions.namespaces = Vec::from_iter(defaults.exceptions_namespace.clone());

@@ -144,7 +144,9 @@ impl CheckedFinding {
     }
 
     pub(super) fn fails_run(&self, gate: Gate) -> bool {
-        self.is_unsuppressed() && gate.fails(self.finding().severity, self.action_for_fail_on())
+        self.is_unsuppressed()
+            && !self.judged.is_advisory
+            && gate.fails(self.finding().severity, self.action_for_fail_on())
     }
 
     pub(super) fn brief_message(&self) -> &str {

@@ -36,6 +36,9 @@ pub struct RuleInfo {
     /// The action that each built-in profile takes on the rule's findings.
     #[cfg_attr(not(test), expect(dead_code, reason = "`make bless` writes the profiles from it"))]
     pub(crate) profiles: Profiles,
+    /// The major and minor version that introduced the rule, or 0.11 for an older rule. Only the loading of a policy
+    /// reads it.
+    pub(crate) since: (u16, u16),
     /// The stage in which the rule's fix is applied; `None` if the rule has no automatic fix.
     pub(crate) stage: Option<Stage>,
     /// The directive that the rule's fix adds if the configuration lacks it. The policy's `delivery` decides where the
@@ -120,7 +123,7 @@ pub struct RuleInfo {
 }
 
 impl RuleInfo {
-    /// The default metadata: a rule from version 0.1 with a manual fix, checked at every door.
+    /// The default metadata: a rule with a manual fix, checked at every door.
     pub(crate) const DEFAULT: Self = Self {
         id: "",
         group: "",
@@ -129,6 +132,7 @@ impl RuleInfo {
         page: "",
         fix: FixSafety::Display,
         profiles: Profiles::all(AUDIT),
+        since: (0, 11),
         stage: None,
         adds_directive: None,
         reported_with: None,

@@ -52,6 +52,7 @@ pub(crate) fn judge_manifest_change(
         let counted_action = (assessment.violation.severity >= Severity::Medium).then_some(Action::Deny);
         let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
         let needs_consent = assessment.violation.needs_consent;
+        let is_advisory = policy.is_advisory(&assessment.violation.rule);
         let exception = assessment.find_exception_title(policies);
         let mut judged = Judged::new(
             assessment.into_finding(),
@@ -64,7 +65,7 @@ pub(crate) fn judge_manifest_change(
             changed.resource,
         );
         changed.provenance.suppress_if_ignored(&mut judged);
-        findings.push(Judged { counted_action, assumed, needs_consent, ..judged });
+        findings.push(Judged { counted_action, is_advisory, assumed, needs_consent, ..judged });
     }
     findings
 }

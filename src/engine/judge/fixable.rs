@@ -212,6 +212,7 @@ fn to_fixable_if_automatic_fix(
 
 fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
     assessment.policy.action_and_fallback_for(&assessment.violation).0 != Action::Off
+        && !assessment.policy.is_advisory(&assessment.violation.rule)
         && !is_ignored_by_annotation(object, &assessment.violation.rule)
         && assessment.find_exception_title(policies).is_none()
 }

@@ -96,12 +96,14 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         let action = provenance.cap_action_if_unserved_or_assumed(action);
         let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
         let counts_as_denied = action != Action::Mutate && is_proved_denial(policies, &assessment);
+        let is_advisory = assessment.policy.is_advisory(&assessment.violation.rule);
         let violation = assessment.into_violation();
         let brief = violation.format_brief_text();
         let judged = Judged {
             patches,
             unapplied,
             counted_action: counts_as_denied.then_some(Action::Deny),
+            is_advisory,
             assumed,
             brief,
             ..Judged::new(violation.into_finding(), action, suppressed_by)

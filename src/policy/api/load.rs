@@ -134,7 +134,7 @@ fn build_policy_from_spec_on_top_of_profile(
     policy.custom =
         custom_rules::compile_custom_rules(&policy.name, &spec.custom_rules, &at.key("customRules"), diagnostics);
     match spec.ruleset.as_deref().map(str::parse).transpose() {
-        Ok(pin) => policy.ruleset = pin,
+        Ok(pin) => policy.pin(pin),
         Err(error) => diagnostics.push(Diagnostic::new(at.key("ruleset"), format!("{error}"))),
     }
     if !is_profile {
@@ -284,8 +284,14 @@ fn apply_rule_setting_and_return_errors(
     };
     match check {
         Ok(check) => {
-            let setting =
-                RuleSetting { info: rule_definition.info, check, response, severities, is_only_for_caches: false };
+            let setting = RuleSetting {
+                info: rule_definition.info,
+                check,
+                response,
+                severities,
+                is_only_for_caches: false,
+                is_advisory: false,
+            };
             policy.rules.insert(rule_definition.info.id, setting);
         }
         Err(error) => diagnostics.push(Diagnostic::new(field_path.key("params"), error.to_string())),

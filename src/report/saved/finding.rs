@@ -64,7 +64,7 @@ pub(crate) struct SavedFinding {
     /// The action that is compared with `--fail-on` in place of the webhook's action.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) counts_as: Option<Action>,
-    /// True if the finding fails no run. Only the reports of earlier releases have such findings.
+    /// True if the finding fails no run, because its rule is newer than the pin.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) advisory: bool,
     /// The position of another finding with which this one counts as one in the printed totals.
@@ -184,7 +184,7 @@ impl SavedFinding {
             action: judged.action,
             suppressed_by: judged.suppressed_by.clone(),
             counts_as: checked.judged.counted_action,
-            advisory: false,
+            advisory: judged.is_advisory,
             counted_with: None,
             position_in_run: Some(position_in_run),
             assumed: checked.judged.assumed.clone(),
