@@ -18,7 +18,7 @@ impl Ruleset {
     }
 
     /// Returns true if this ruleset has a rule that the version `since` introduced.
-    pub(super) fn has_rule_since(self, (major, minor): (u16, u16)) -> bool {
+    pub(crate) fn has_rule_since(self, (major, minor): (u16, u16)) -> bool {
         self >= Self(major, minor)
     }
 

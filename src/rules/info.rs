@@ -36,8 +36,7 @@ pub struct RuleInfo {
     /// The action that each built-in profile takes on the rule's findings.
     #[cfg_attr(not(test), expect(dead_code, reason = "`make bless` writes the profiles from it"))]
     pub(crate) profiles: Profiles,
-    /// The major and minor version that introduced the rule, or 0.11 for an older rule. Only the loading of a policy
-    /// reads it.
+    /// The major and minor version that introduced the rule, or 0.11 for an older rule. It is compared with a pin.
     pub(crate) since: (u16, u16),
     /// The stage in which the rule's fix is applied; `None` if the rule has no automatic fix.
     pub(crate) stage: Option<Stage>,

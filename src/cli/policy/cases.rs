@@ -35,6 +35,8 @@ const CASE_FOLDER_DESCRIPTION: &str = "a folder with `expect.yaml` and manifests
 pub(crate) struct PolicyTestCase {
     name: String,
     expected: Vec<Expected>,
+    /// The ruleset of `expect.yaml`, or else the oldest pin. A newer rule fails the case only if the case names it.
+    ruleset: Ruleset,
     objects: Vec<Arc<Value>>,
     before: Vec<Arc<Value>>,
     /// The objects of the manifests and of `before.yaml` together, for the engine's look-ups.
@@ -92,7 +94,7 @@ impl PolicyTestCase {
             }
         }
         let usage = |message: &str| CliError::Usage(format!("{}: {message}", folder.display()));
-        let expected = match expect.as_slice() {
+        let (expected, written_for) = match expect.as_slice() {
             [path] => read_expect_file(path, policies)?,
             [] => return Err(usage("holds no `expect.yaml`, which lists the workloads and what is expected of them")),
             _ => return Err(usage("holds both `expect.yaml` and `expect.yml`; one is expected")),
@@ -101,6 +103,7 @@ impl PolicyTestCase {
         Ok(Self {
             name: folder.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default(),
             expected,
+            ruleset: Ruleset::in_force(written_for.or_else(|| policies.list_pins().min())),
             snapshot: Snapshot::complete(objects.iter().chain(&before)),
             objects,
             before,
@@ -128,7 +131,8 @@ impl PolicyTestCase {
         for expected in &self.expected {
             match workloads.iter().find(|object| expected.refers_to(&ObjectRef::of(object))) {
                 Some(object) => {
-                    mismatches.extend(expected.list_mismatches(&self.simulate_admission_of(policies, object)));
+                    mismatches
+                        .extend(expected.list_mismatches(&self.simulate_admission_of(policies, object), self.ruleset));
                 }
                 None => mismatches
                     .push(format!("{}: is not a Redis workload among the manifests", expected.format_workload_name())),
@@ -168,13 +172,15 @@ impl PolicyTestCase {
     }
 }
 
-/// Reads and validates an `expect.yaml`.
-fn read_expect_file(path: &Path, policies: &Policies) -> Result<Vec<Expected>, CliError> {
+/// Reads and validates an `expect.yaml`. Returns its expectations, and the ruleset that it names.
+fn read_expect_file(path: &Path, policies: &Policies) -> Result<(Vec<Expected>, Option<Ruleset>), CliError> {
     let (name, text) = text_file::read_text_file(path, "what is expected of the workloads")?;
     let read = Typed::<Expect>::read(&name, &text).map_err(|errors| join_into_usage_error(&errors.0))?;
     let mut errors = Vec::new();
-    if let Some(Err(error)) = read.value.ruleset.as_deref().map(str::parse::<Ruleset>) {
-        errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string()));
+    let mut ruleset = None;
+    match read.value.ruleset.as_deref().map(str::parse::<Ruleset>).transpose() {
+        Ok(named) => ruleset = named,
+        Err(error) => errors.push(Diagnostic::new(YamlPath::root("ruleset"), error.to_string())),
     }
     for (index, expected) in read.value.workloads.iter().enumerate() {
         let at = YamlPath::root("workloads").index(index);
@@ -198,7 +204,11 @@ fn read_expect_file(path: &Path, policies: &Policies) -> Result<Vec<Expected>, C
             }
         }
     }
-    if errors.is_empty() { Ok(read.value.workloads) } else { Err(join_into_usage_error(&read.with_spans(errors))) }
+    if errors.is_empty() {
+        Ok((read.value.workloads, ruleset))
+    } else {
+        Err(join_into_usage_error(&read.with_spans(errors)))
+    }
 }
 
 fn read_manifest_objects(paths: &[PathBuf]) -> Result<Vec<Arc<Value>>, CliError> {
@@ -233,7 +243,7 @@ impl Expected {
         lists.into_iter().filter_map(|(field, rules)| Some((field, rules?.as_slice())))
     }
 
-    fn list_mismatches(&self, outcome: &Outcome) -> Vec<String> {
+    fn list_mismatches(&self, outcome: &Outcome, ruleset: Ruleset) -> Vec<String> {
         let mut mismatches = Vec::new();
         for (field, rules) in self.list_rule_ids_by_field() {
             let actual = match field {
@@ -242,7 +252,11 @@ impl Expected {
                 _ => &outcome.patched,
             };
             let expected: BTreeSet<String> = rules.iter().cloned().collect();
-            let actual: BTreeSet<String> = actual.iter().cloned().collect();
+            let mut actual: BTreeSet<String> = actual.iter().cloned().collect();
+            actual.retain(|id| {
+                expected.contains(id)
+                    || crate::rules::entry(id).is_none_or(|entry| ruleset.has_rule_since(entry.info.since))
+            });
             if expected != actual {
                 let (expected, actual) = (format_rule_id_list(&expected), format_rule_id_list(&actual));
                 mismatches
