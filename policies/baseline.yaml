@@ -31,6 +31,7 @@ spec:
     replica-smaller-than-master: warn
     replica-buffer-not-sized: off
     subscriber-buffer-not-sized: {action: mutate, otherwise: warn}
+    total-buffer-not-sized: off
     cache-never-evicts: {action: mutate, otherwise: warn}
     eviction-drops-data: warn
     cpu-request-low: audit

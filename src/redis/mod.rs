@@ -75,7 +75,7 @@ pub(crate) use self::versions::Product;
 pub(crate) use self::versions::{directive_name, is_directive};
 pub(crate) use self::word::Word;
 pub(crate) use self::written::{
-    EMPTY_WORD, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive,
+    EMPTY_WORD, MAXMEMORY_CLIENTS, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive,
     format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
     list_replica_and_pubsub_limit_names_and_values, split_directive_name_and_value,
     strip_client_class_from_buffer_limit_name,

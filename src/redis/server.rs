@@ -181,6 +181,18 @@ impl Server {
         !self.public_build.as_deref().unwrap_or(self).releases.any(|release| !release.supports_include_globs)
     }
 
+    /// Returns true if every release that the image can contain has `maxmemory-clients`. A moving tag of Redis proves
+    /// nothing, and neither does an unknown major version, which may be a company's own numbering.
+    pub(crate) fn certainly_accepts_maxmemory_clients(&self) -> bool {
+        let server = self.public_build.as_deref().unwrap_or(self);
+        let has_it = |release: &KnownRelease| release.first >= [7, 0, 0];
+        if !server.releases.any(|release| !has_it(release)) {
+            return true;
+        }
+        let Some((_, tag)) = server.tagged_version else { return false };
+        server.releases.any(|release| release.first[0] == tag.major && has_it(release))
+    }
+
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
     pub(super) fn is_certainly_redis_older_than(&self, version: Version) -> bool {
         self.tagged_version.is_some_and(|(product, tag_version)| {
@@ -337,6 +349,36 @@ mod tests {
             numbers(text),
         )?;
         Some(releases.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
+    }
+
+    #[test]
+    fn only_a_known_version_certainly_accepts_maxmemory_clients() {
+        let accepts = |image: &str| Server::of_image(image).certainly_accepts_maxmemory_clients();
+        for image in [
+            "redis:7",
+            "redis:7.0.0-alpine",
+            "redis:8.99",
+            "valkey/valkey",
+            "bitnami/redis:7.2.4-debian-12-r9",
+            "quay.io/opstree/redis:v7.0.15",
+        ] {
+            assert!(accepts(image), "{image}");
+        }
+        for image in [
+            "redis",
+            "redis:alpine",
+            "redis:5",
+            "redis:6",
+            "redis:6.2.14",
+            "redis:2024.3",
+            "redis:${TAG}",
+            "eqalpha/keydb:7",
+            "team/redis:7.2.4",
+            "redis/redis-stack-server:6.2.6-v10",
+            "quay.io/opstree/redis:v6.2.14",
+        ] {
+            assert!(!accepts(image), "{image}");
+        }
     }
 
     #[test]

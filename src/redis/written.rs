@@ -15,6 +15,8 @@ const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 pub(crate) const REPLICA_BUFFER: &str = "client-output-buffer-limit replica";
 /// The directive name, including the client class, of the limit on a Pub/Sub subscriber's output buffer.
 pub(crate) const SUBSCRIBER_BUFFER: &str = "client-output-buffer-limit pubsub";
+/// The limit on the buffers of all clients together, except replicas. Redis has it since 7.0.
+pub(crate) const MAXMEMORY_CLIENTS: &str = "maxmemory-clients";
 /// An empty argument, in the syntax of both redis.conf and the shell.
 pub(crate) const EMPTY_WORD: &str = "\"\"";
 

@@ -51,6 +51,8 @@ pub(crate) enum FixSideEffect {
     NoClusterIp,
     NoSnapshots,
     DropsSubscribers,
+    /// The clients with the largest buffers are disconnected once all buffers together reach their limit.
+    DropsClients,
     /// An operator sends the value only after the server has started. The string is that operator's message about it.
     AppliedAfterStart(&'static str),
     /// A replica's full sync starts over if clients write more than `bytes_per_second`, because its output buffer
@@ -78,6 +80,7 @@ impl FixSideEffect {
                 None => Some(Self::RefusesWrites { may_be_cache: true }),
             },
             _ if directive == OutputBufferClass::Subscriber.directive_name() => Some(Self::DropsSubscribers),
+            _ if directive == OutputBufferClass::Total.directive_name() => Some(Self::DropsClients),
             _ => None,
         }
     }
@@ -192,6 +195,7 @@ impl fmt::Display for FixSideEffect {
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }
+            Self::DropsClients => formatter.write_str("clients with huge buffers are disconnected"),
             Self::RestartsSync { bytes_per_second, speed } => write!(
                 formatter,
                 "a replica may never finish its sync: above about {} of writes a second{}, it starts over",

@@ -256,7 +256,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
                 OutputBufferClass::Subscriber.directive_name(),
                 OutputBufferClass::Subscriber.format_capped_directive_value(self.limit, bytes),
             ),
-            ClientClass::Pipelines => AdviceStep::set_directive("maxmemory-clients", bound),
+            ClientClass::Pipelines => AdviceStep::set_directive(OutputBufferClass::Total.directive_name(), bound),
         }
     }
 

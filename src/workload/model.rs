@@ -132,6 +132,8 @@ pub struct Container {
     pub(crate) at: Pointer,
     /// The container's image reference as written in the manifest, such as `redis:7.4`.
     pub(crate) image: String,
+    /// True if the image, or the public image that it is declared to be like, is known to accept `maxmemory-clients`.
+    pub(crate) accepts_maxmemory_clients: bool,
     /// Memory request and limit as declared.
     pub memory: Memory,
     /// The container's liveness, readiness and startup probes.

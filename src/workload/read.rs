@@ -46,6 +46,7 @@ use crate::kubernetes::{
     text_at,
 };
 use crate::needs::Needs;
+use crate::redis::Server;
 
 /// The maximum number of containers that are read from one object. No real Pod has this many.
 const MAX_CONTAINERS: usize = 256;
@@ -319,10 +320,12 @@ impl<'a> AnalysedContainer<'a> {
         if self.role.is_redis() {
             record_mounted_script_timeouts_in_probes(&mut probes, &mounts);
         }
+        let image = text_at(container, "/image");
         Container {
             name: text_at(container, "/name").to_owned(),
             role,
-            image: text_at(container, "/image").to_owned(),
+            image: image.to_owned(),
+            accepts_maxmemory_clients: Server::of_image(image).certainly_accepts_maxmemory_clients(),
             memory: read_declared_memory(container, &at),
             probes,
             config: self

@@ -22,7 +22,9 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{Context, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
+use crate::rules::{
+    Context, Derived, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OutputBufferClass, OwnedValues, Scene,
+};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// The name of the Redis directive that this module writes into the ConfigMap.
@@ -161,7 +163,10 @@ fn list_lines_added_with_maxmemory(
             continue;
         }
         for edit in assessment.fix_edits().iter().cloned() {
-            if let Edit::Directive { name, value, derived, .. } = edit {
+            // A change to an image that refuses `maxmemory-clients` could not take it out of the ConfigMap.
+            if let Edit::Directive { name, value, derived, .. } = edit
+                && name != OutputBufferClass::Total.directive_name()
+            {
                 lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }
         }

@@ -72,8 +72,12 @@ pub(super) fn with_start_value(
     };
     let mut directives = vec![StartDirective { name: MAXMEMORY, value: size::format_redis_size(maxmemory) }];
     // Without its eviction policy, a full cache would refuse writes until the operator reconciles.
-    let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber].map(OutputBufferClass::directive_name);
-    for name in std::iter::once("maxmemory-policy").chain(buffers) {
+    let mut buffers = vec![OutputBufferClass::Replica, OutputBufferClass::Subscriber];
+    // The Pod may be of an older revision than the resource, with another image.
+    if model.containers.iter().any(|container| container.name == *server && container.accepts_maxmemory_clients) {
+        buffers.push(OutputBufferClass::Total);
+    }
+    for name in std::iter::once("maxmemory-policy").chain(buffers.into_iter().map(OutputBufferClass::directive_name)) {
         directives.extend(read_live_directive(resource, component, name).map(|value| StartDirective { name, value }));
     }
     let lines: Vec<String> = directives.iter().map(|each| format!("{} {}", each.name, each.value)).collect();

@@ -121,7 +121,7 @@ impl ProfileName {
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub(crate) struct RawMaxmemory {
     /// The way it is derived. `resilient` gives (limit - 12Mi) / 2.1, or / 1.6 where the server never forks, and limits the
-    /// output buffers of replicas and subscribers with it.
+    /// buffers of replicas and clients with it.
     pub(crate) derive: Option<Derive>,
     /// The share of the memory limit that maxmemory may take at most: above 0, up to 1. Profiles say 0.75.
     pub(crate) ratio: Option<Ratio>,
@@ -145,7 +145,7 @@ pub(crate) enum Derive {
     Ratio,
     /// What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio.
     Headroom,
-    /// What leaves room for a fork under any writes, never above the ratio. The output buffers of replicas and subscribers
+    /// What leaves room for a fork under any writes, never above the ratio. The buffers of replicas and clients
     /// are limited with it.
     Resilient,
 }

@@ -1,6 +1,7 @@
 //! The limits that a Redis configuration sets on client output buffers, which maxmemory does not limit.
 
 use super::size;
+use crate::redis::MAXMEMORY_CLIENTS;
 use crate::workload::{Config, Fact};
 
 const MIB: u64 = 1 << 20;
@@ -115,7 +116,7 @@ impl BufferBound {
 
 /// Reads `maxmemory-clients`, whose value is a size or a percentage of maxmemory.
 fn read_maxmemory_clients(config: &Config) -> BufferBound {
-    let value = match config.directive("maxmemory-clients") {
+    let value = match config.directive(MAXMEMORY_CLIENTS) {
         Fact::Set(setting) => setting.value,
         Fact::Unset => return BufferBound::Unlimited,
         Fact::Unknown(_) => return BufferBound::Unknown,

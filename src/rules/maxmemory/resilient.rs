@@ -5,7 +5,7 @@
 
 use super::derived::Derived;
 use super::size;
-use crate::redis::{REPLICA_BUFFER, SUBSCRIBER_BUFFER};
+use crate::redis::{MAXMEMORY_CLIENTS, REPLICA_BUFFER, SUBSCRIBER_BUFFER};
 use crate::workload::{Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
@@ -75,32 +75,35 @@ pub(crate) fn has_spare_memory_for_output_buffers(server: &Container) -> bool {
 pub(crate) enum OutputBufferClass {
     Replica,
     Subscriber,
+    /// All clients together, except replicas.
+    Total,
 }
 
 impl OutputBufferClass {
     /// Finds the buffer that a directive limits.
     pub(crate) fn from_directive_name(directive_name: &str) -> Option<Self> {
-        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive_name() == directive_name)
+        [Self::Replica, Self::Subscriber, Self::Total]
+            .into_iter()
+            .find(|buffer| buffer.directive_name() == directive_name)
     }
 
     pub(crate) fn directive_name(self) -> &'static str {
         match self {
             Self::Replica => REPLICA_BUFFER,
             Self::Subscriber => SUBSCRIBER_BUFFER,
+            Self::Total => MAXMEMORY_CLIENTS,
         }
     }
 
-    /// Returns the value for this class in `client-output-buffer-limit` under a memory limit. A subscriber never gets
-    /// more than redis-server's default.
+    /// Returns the value of this class's directive under a memory limit. A subscriber never gets more than
+    /// redis-server's default.
     pub(crate) fn format_directive_value(self, memory_limit: u64) -> String {
         self.format_capped_directive_value(memory_limit, u64::MAX)
     }
 
-    /// Returns the value for this class in `client-output-buffer-limit`, with a hard limit of at most `max_hard_limit`
-    /// bytes.
+    /// Returns the value of this class's directive, with a hard limit of at most `max_hard_limit` bytes.
     pub(crate) fn format_capped_directive_value(self, memory_limit: u64, max_hard_limit: u64) -> String {
-        let hard =
-            (memory_limit.max(SMALLEST_LIMIT) / self.memory_limit_divisor()).min(max_hard_limit.max(MIB)) / MIB * MIB;
+        let hard = self.share_of_limit(memory_limit.max(SMALLEST_LIMIT)).min(max_hard_limit.max(MIB)) / MIB * MIB;
         match self {
             // A replica gets no soft limit, which would abort a long sync before the hard limit is reached.
             Self::Replica => format!("{} 0 0", size::format_redis_size(hard)),
@@ -108,28 +111,55 @@ impl OutputBufferClass {
                 let hard = hard.min(DEFAULT_SUBSCRIBER_BYTES);
                 format!("{} {} 60", size::format_redis_size(hard), size::format_redis_size(hard / 4))
             }
+            Self::Total => size::format_redis_size(hard),
         }
     }
 
     /// Returns true if Plimsoll limits this buffer on a server with this memory limit.
     pub(crate) fn needs_directive_under_limit(self, memory_limit: u64) -> bool {
         memory_limit >= SMALLEST_LIMIT
-            && (self == Self::Replica || memory_limit / self.memory_limit_divisor() < DEFAULT_SUBSCRIBER_BYTES)
+            && (self != Self::Subscriber || self.share_of_limit(memory_limit) < DEFAULT_SUBSCRIBER_BYTES)
+    }
+
+    /// Returns true if the image of `server` is known to start with this class's directive.
+    pub(crate) fn is_accepted_by(self, server: &Container) -> bool {
+        self != Self::Total || server.accepts_maxmemory_clients
     }
 
     /// Returns the buffer's directive value for `server`, and its derivation for the mark; `None` if the server's
-    /// memory limit does not call for the directive.
+    /// memory limit does not call for the directive, or if its image may refuse it.
     pub(crate) fn derive_directive_value(self, server: &Container) -> Option<(String, Derived)> {
+        if !self.is_accepted_by(server) {
+            return None;
+        }
         let limit = server.memory.limit_bytes().filter(|limit| self.needs_directive_under_limit(*limit))?;
-        let derived =
-            Derived { limit: server.memory.limit_text()?, by: format!("share:1/{}", self.memory_limit_divisor()) };
-        Some((self.format_directive_value(limit), derived))
+        let by = self.memory_limit_divisor().map_or_else(|| "room".to_owned(), |divisor| format!("share:1/{divisor}"));
+        Some((self.format_directive_value(limit), Derived { limit: server.memory.limit_text()?, by }))
     }
 
-    pub(crate) fn memory_limit_divisor(self) -> u64 {
+    /// Returns the bytes of a memory limit that this buffer may take. The total gets all that the largest data set and
+    /// the server itself leave, so that a client is dropped only when a full server is about to be killed.
+    pub(crate) fn share_of_limit(self, memory_limit: u64) -> u64 {
+        if let Some(divisor) = self.memory_limit_divisor() {
+            return memory_limit / divisor;
+        }
+        let data = ForkBehavior::Never.largest_maxmemory_for_limit(memory_limit);
+        memory_limit.saturating_sub(EMPTY_SERVER_BYTES).saturating_sub(data)
+    }
+
+    /// Says how the value follows from the memory limit.
+    pub(crate) fn describe_share(self) -> String {
+        match self.memory_limit_divisor() {
+            Some(divisor) => format!("1/{divisor} of the limit"),
+            None => "what the limit leaves beside the data".to_owned(),
+        }
+    }
+
+    fn memory_limit_divisor(self) -> Option<u64> {
         match self {
-            Self::Replica => REPLICA_DIVISOR,
-            Self::Subscriber => SUBSCRIBER_DIVISOR,
+            Self::Replica => Some(REPLICA_DIVISOR),
+            Self::Subscriber => Some(SUBSCRIBER_DIVISOR),
+            Self::Total => None,
         }
     }
 }
@@ -148,6 +178,13 @@ mod tests {
             }
             assert_eq!(forks.largest_maxmemory_for_limit(0), 0);
             assert!(forks.largest_maxmemory_for_limit(u64::MAX) > 0);
+        }
+    }
+
+    #[test]
+    fn all_clients_get_the_room_beside_the_data_and_the_server() {
+        for (limit, room) in [(0, "8mb"), (32, "8mb"), (64, "20mb"), (128, "44mb"), (256, "92mb"), (1024, "380mb")] {
+            assert_eq!(OutputBufferClass::Total.format_directive_value(limit * MIB), room);
         }
     }
 

@@ -104,7 +104,7 @@ fn estimate_write_rate_that_restarts_sync(scene: &Scene, server: &Container) -> 
     if scene.workload().topology == Topology::Standalone && !scene.has_replicas_now_or_after_failover() {
         return None;
     }
-    let buffer = server.memory.limit_bytes()? / OutputBufferClass::Replica.memory_limit_divisor();
+    let buffer = OutputBufferClass::Replica.share_of_limit(server.memory.limit_bytes()?);
     let maxmemory = server.config.as_ref()?.maxmemory.value()?.value;
     let speed = Demand::of(scene.workload(), server, Writes::ASSUMED).save_load_speed();
     let seconds = speed.seconds_to_save_or_load(maxmemory).max(1).saturating_mul(2);
@@ -116,7 +116,7 @@ fn estimate_write_rate_that_restarts_sync(scene: &Scene, server: &Container) -> 
 fn needs_replica_buffer_limit(scene: &Scene, server: &Container) -> bool {
     scene.context().derivation.headroom().is_none()
         || ServerAtMaxmemory::for_container(scene, server).is_some_and(|full| {
-            let is_lower = full.limit / OutputBufferClass::Replica.memory_limit_divisor()
+            let is_lower = OutputBufferClass::Replica.share_of_limit(full.limit)
                 < full.demand.output_buffer_limits().replica_buffer_bytes();
             is_lower && full.demand.feeds_replicas() && full.lacks_memory_to_fork()
         })

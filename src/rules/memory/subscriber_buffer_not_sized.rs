@@ -27,8 +27,7 @@ rule! {
     ///
     /// The limit has a cost: a subscriber that falls further behind is disconnected and loses messages, even on an empty server.
     ///
-    /// Two related settings are left to you. `maxmemory-clients` (Redis 7) limits all clients together, but disconnects them
-    /// at loads that the server would survive. `activedefrag yes` helps against fragmentation only with a low
+    /// A related setting is left to you: `activedefrag yes` helps against fragmentation only with a low
     /// `active-defrag-ignore-bytes`, and a server that is built without Redis' own jemalloc refuses to start with it.
     ///
     /// ## Fails

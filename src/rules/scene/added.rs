@@ -51,8 +51,7 @@ impl Scene<'_> {
         {
             return None;
         }
-        let share = format!("1/{} of the limit", buffer.memory_limit_divisor());
-        let value = DirectiveValue::from(value).because(share).derived(derived.limit, derived.by);
+        let value = DirectiveValue::from(value).because(buffer.describe_share()).derived(derived.limit, derived.by);
         Some(self.propose_directive_as_for_new_server(server, name, value))
             .filter(|proposed| proposed.applicability == Applicability::Safe)
     }

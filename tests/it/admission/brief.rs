@@ -100,7 +100,8 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
         warnings[0].starts_with("Plimsoll changed pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
         "{warnings:#?}"
     );
-    assert_eq!(warnings[1], "Plimsoll changed pages: readinessProbe timeout 5s (probe-timeout-short)");
+    let rest = "maxmemory-clients 380mb (total-buffer-not-sized), readinessProbe timeout 5s (probe-timeout-short)";
+    assert_eq!(warnings[1], format!("Plimsoll changed pages: {rest}"));
     assert!(warnings[2].starts_with("cost: pages: ") && warnings[2].contains("evicts any key"), "{warnings:#?}");
     let buffer = "client-output-buffer-limit replica 256mb (replica-buffer-not-sized)";
     assert!(!warnings.concat().replace(buffer, "").contains("replica"), "{warnings:#?}");
@@ -174,7 +175,7 @@ fn opstree_maxmemory_gives_way_to_one_in_its_config_map() {
     let followed = edited(&replicated, "spec: {redisConfig: {additionalRedisConfig: memory}}");
     let updated = ask(&mut namespace, &followed, Some(&created.stored));
     assert_eq!(updated.denial, "");
-    assert!(!updated.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory"));
+    assert!(!updated.stored["spec"]["redisConfig"]["dynamicConfig"].to_string().contains("maxmemory "));
     let lowered = edited(&followed, "spec: {kubernetesConfig: {resources: {limits: {memory: 128Mi}}}}");
     let denial = ask(&mut namespace, &lowered, Some(&updated.stored)).denial;
     assert!(denial.contains("change it in ConfigMap memory too"), "{denial}");

@@ -54,5 +54,6 @@ mod sentinels;
 mod server;
 mod services;
 mod startup_probe;
+mod total_buffer;
 mod verdicts;
 mod wrong_values;

@@ -37,7 +37,11 @@ fn the_recorded_maxmemory_denies_a_limit_below_the_data() {
 fn without_proof_the_lower_limit_is_the_first_warning() {
     let admitted = commit(false, "maxmemory 50mb", "128Mi");
     assert_eq!(admitted.denial, None);
-    let mut warnings = admitted.warnings.iter().filter(|warning| !warning.contains("client-output-buffer-limit"));
+    let is_of_patch = |warning: &&String| warning.starts_with("Plimsoll changed ") || warning.starts_with("cost: ");
+    let mut warnings = admitted
+        .warnings
+        .iter()
+        .filter(|warning| !is_of_patch(warning) && !warning.contains("client-output-buffer-limit"));
     assert!(warnings.next().unwrap().contains("cart may be OOMKilled at every start"), "{admitted:?}");
     assert!(warnings.any(|warning| warning.contains("memory-limit-below-data")), "{admitted:?}");
 }

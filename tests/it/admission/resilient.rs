@@ -36,6 +36,11 @@ fn namespace(profile: &str, spec: &str) -> Namespace {
     namespace
 }
 
+/// Returns a namespace that writes all directives that `fix` writes under `resilient`.
+fn namespace_like_fix() -> Namespace {
+    Namespace::with_only("resilient", &[&RULES[..], &["total-buffer-not-sized"]].concat())
+}
+
 fn set(limit: &str) -> StatefulSet {
     statefulset("cache").namespace("shop").limit(limit)
 }
@@ -91,8 +96,9 @@ fn real_servers_apply_the_maxmemory_and_buffers_from_fix_and_webhook() {
     for (limit, maxmemory, replica, subscriber) in
         [("64Mi", 24_u64, 16_u64, 6_u64), ("128Mi", 55, 32, 12), ("256Mi", 116, 64, 25), ("1Gi", 481, 256, 32)]
     {
-        let manifest = with_claim(set(limit)).build();
-        let (stored, _) = namespace("resilient", "").apply(&manifest, None);
+        // Every server starts with the values for the oldest.
+        let manifest = with_claim(set(limit)).image("redis:6.2.14").build();
+        let (stored, _) = namespace_like_fix().apply(&manifest, None);
         let fixed = fix(&serde_saphyr::to_string(&manifest).unwrap(), &["--profile", "resilient"]);
         assert_eq!(args(&fixed[0]), args(&stored));
         for (name, program) in &servers {
@@ -342,7 +348,7 @@ fn adopted_server_gets_options_in_the_same_order_as_fix() {
     let adopted = "{metadata: {annotations: {plimsoll.dev/adopt: 'true'}}}";
     for manifest in [set("256Mi"), set("128Mi").command(&["sh", "-c", "exec redis-server --hz 10"])] {
         let running = Arc::new(edited(&with_claim(manifest).build(), adopted));
-        let (stored, _) = namespace("resilient", "").apply(&restarted(&running), Some(&running));
+        let (stored, _) = namespace_like_fix().apply(&restarted(&running), Some(&running));
         let fixed = fix(&running.to_string(), &["--profile", "resilient"]).remove(0);
         assert!(fixed.to_string().contains("pubsub") && fixed.to_string().contains("replica"));
         for field in ["command", "args"] {

@@ -1,4 +1,4 @@
-//! A pin has one behaviour behind it, wherever it is written, and `fix -` demands the newest.
+//! A pin only holds back newer rules, wherever it is written, and `fix -` demands the newest.
 
 use std::process::Command;
 
@@ -10,12 +10,16 @@ use crate::support::command::{fix_stream, piped, plimsoll, root};
 use crate::support::control_plane::run;
 use crate::support::fixtures::list_manifests;
 use crate::support::namespace::{Namespace, without_record};
+use crate::support::policy::only;
 use crate::support::releases::documents;
 use crate::support::repository::{REDIS, Repository};
 use crate::support::settings::{NEWEST_RULESET, TestSettings};
 
 /// Inputs on which the released rulesets differed.
 const CASES: &str = "tests/fixtures/rule-cases";
+
+/// The only rule that a released pin lacks.
+const NEW_RULE: &str = "total-buffer-not-sized";
 
 fn list_pins() -> impl Iterator<Item = &'static str> {
     RELEASED_RULESETS.into_iter().chain([NEWEST_RULESET, "latest", ""])
@@ -27,14 +31,16 @@ fn policy(pin: &str) -> Value {
 }
 
 #[test]
-fn check_answers_alike_under_each_pin_and_without_one() {
+fn a_pin_changes_only_the_findings_of_newer_rules() {
     for profile in ["--profile=baseline", "--profile=bounded"] {
         let check = |options: &[&str]| {
             let answer = plimsoll(&[&["check", CASES, profile, "--fail-on=deny", "-o", "json"], options].concat());
-            (answer.code, answer.json()["findings"].take())
+            let mut findings = answer.json()["findings"].as_array().unwrap().clone();
+            findings.retain(|finding| finding["rule"] != NEW_RULE);
+            (answer.code, findings)
         };
         let unpinned = check(&[]);
-        assert!(unpinned.1.as_array().unwrap().len() > 200, "{}", unpinned.1);
+        assert!(unpinned.1.len() > 200, "{:?}", unpinned.1);
         for pin in list_pins() {
             assert!(check(&["--ruleset", pin]) == unpinned, "{profile} under `{pin}`");
         }
@@ -61,16 +67,69 @@ fn admit_cases(options: &[&str]) -> Vec<(Value, Option<String>, Vec<String>)> {
 }
 
 #[test]
-fn the_webhook_answers_alike_under_each_pin_and_without_one() {
+fn the_webhook_denies_alike_under_each_pin_and_patches_only_by_its_rules() {
     for profile in ["--profile=baseline", "--profile=bounded"] {
         let unpinned = admit_cases(&[profile]);
         assert!(unpinned.iter().any(|(_, denial, _)| denial.is_some()));
         assert!(unpinned.iter().any(|(stored, ..)| stored.to_string().contains("plimsoll.dev/applied")));
-        for pin in list_pins() {
-            for (pinned, unpinned) in admit_cases(&[profile, &format!("--ruleset={pin}")]).iter().zip(&unpinned) {
-                assert_eq!(pinned, unpinned, "{profile} under `{pin}`");
+        let released = admit_cases(&[profile, "--ruleset=0.11"]);
+        for (released, unpinned) in released.iter().zip(&unpinned) {
+            if unpinned.0.to_string().contains("/maxmemory-clients") {
+                assert_eq!(released.1, unpinned.1);
+                assert!(!released.0.to_string().contains("maxmemory-clients"), "{}", released.0);
+            } else {
+                assert_eq!((&released.0, &released.1), (&unpinned.0, &unpinned.1), "{profile}");
             }
         }
+        for pin in list_pins() {
+            let expected = if RELEASED_RULESETS.contains(&pin) { &released } else { &unpinned };
+            for (pinned, expected) in admit_cases(&[profile, &format!("--ruleset={pin}")]).iter().zip(expected) {
+                assert_eq!(pinned, expected, "{profile} under `{pin}`");
+            }
+        }
+    }
+}
+
+/// Returns a repository in which only the new rule finds something, with this pin in plimsoll.toml.
+fn pinned_repository(pin: &str) -> Repository {
+    Repository::new(&[
+        ("redis.yaml", &REDIS.replace("192mb", "152mb")),
+        ("policy.yaml", &only("bounded", &[NEW_RULE], "")),
+        ("plimsoll.toml", &format!("ruleset = '{pin}'\n")),
+    ])
+}
+
+#[test]
+fn a_newer_rule_warns_but_fails_no_run_and_gets_no_fix() {
+    for (pin, action, is_held) in [("0.11", "warn", true), (NEWEST_RULESET, "mutate", false)] {
+        let repository = pinned_repository(pin);
+        for gate in ["--threshold info", "--fail-on warn"] {
+            let checked = repository.check(&format!("redis.yaml --policy policy.yaml {gate} -o json"));
+            let finding = checked.json()["findings"][0].take();
+            assert_eq!([&finding["rule"], &finding["action"]], [NEW_RULE, action]);
+            assert_eq!((checked.code == 0, finding["advisory"] == true), (is_held, is_held), "{pin} {gate}");
+        }
+        let diff = repository.plimsoll("fix redis.yaml --policy policy.yaml --new --diff").out;
+        assert_eq!(diff.contains("--maxmemory-clients"), !is_held, "{diff}");
+    }
+}
+
+#[test]
+fn a_newer_rule_fails_no_policy_test_that_was_written_before_it() {
+    for (written_for, code) in [("ruleset: '0.11'\n", 0), ("", 1)] {
+        let repository = Repository::new(&[
+            ("own/policy.yaml", &only("bounded", &[NEW_RULE], "")),
+            (
+                "own/cases/a/redis.yaml",
+                &REDIS.replace("192mb", "152mb").replace("{name: cache}\n", "{name: cache, namespace: shop}\n"),
+            ),
+            (
+                "own/cases/a/expect.yaml",
+                &format!("{written_for}workloads: [{{kind: Deployment, namespace: shop, name: cache, patched: []}}]"),
+            ),
+        ]);
+        let tested = repository.plimsoll("policy test own");
+        assert_eq!(tested.code, code, "{}{}", tested.out, tested.err);
     }
 }
 

@@ -232,14 +232,14 @@ fn container_under_controllers_values_is_fixed_including_yaml_aliases() {
 }
 
 #[test]
-fn resilient_profile_writes_maxmemory_and_both_buffer_limits_to_a_release() {
+fn resilient_profile_writes_maxmemory_and_all_buffer_limits_to_a_release() {
     let values = "  values:\n    master:\n      resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}\n      \
                   configuration: |\n        hz 10\n«¦        maxmemory 116mb\n        \
                   client-output-buffer-limit pubsub 25mb 6400kb 60\n        \
-                  client-output-buffer-limit replica 64mb 0 0\n»";
+                  client-output-buffer-limit replica 64mb 0 0\n        maxmemory-clients 92mb\n»";
     let file = release("redis", values);
     let files = [&[("redis.yaml", file.as_str())][..], &STORE[..]].concat();
-    super::fixes_marked("fix::a_release_gets_all_three_values", ". --charts store --new --profile resilient", &files);
+    super::fixes_marked("fix::a_release_gets_all_values", ". --charts store --new --profile resilient", &files);
 }
 
 /// Fixes a release of a chart that has the name and the keys of CloudPirates' valkey.

@@ -17,6 +17,7 @@ use crate::support::command::{fix_stream, piped, root};
 use crate::support::left_out::left_out;
 use crate::support::namespace::Namespace;
 use crate::support::plans::{plan_of, writing_to};
+use crate::support::policy::policy_file;
 use crate::support::releases::documents;
 use crate::support::settings::{PROFILES, TestSettings};
 
@@ -247,7 +248,10 @@ fn an_adopted_workload_applied_again_restarts_nothing() {
 fn the_output_of_fix_restarts_no_server_that_0_5_adopted() {
     let stored = Stored::read(RELEASE_0_5, Path::new(&file_of(RELEASE_0_5, "stored/receipts--rates--adopted.json")));
     let manifest = stored.read_manifests().workload.to_string();
-    let fixed = documents(&fix_stream(&["--no-config", "--profile", "resilient"], manifest).out).remove(0);
+    // A newer rule adds a value, and so causes a rollout.
+    let pinned = TestSettings::profile("resilient").policy("pinned", json!({"ruleset": "0.11"}));
+    let policy = policy_file("resilient-0.11", &pinned.to_string());
+    let fixed = documents(&fix_stream(&["--no-config", "--policy", &policy], manifest).out).remove(0);
     assert_ne!(fixed["spec"], stored.object["spec"], "the order of the buffer limits differs");
     assert_restarts_nothing(&stored, &fixed, &[]);
 }

@@ -109,6 +109,24 @@ fn some_rules_depend_on_the_derivation_or_on_a_cache_unless_the_policy_names_the
 }
 
 #[test]
+fn a_rule_that_is_newer_than_the_pin_at_most_warns() {
+    const NEW: &str = "total-buffer-not-sized";
+    for (pin, written, wanted) in [
+        ("0.12", "{action: mutate, otherwise: deny}", (Action::Mutate, Action::Deny)),
+        ("0.11", "{action: mutate, otherwise: deny}", (Action::Warn, Action::Warn)),
+        ("0.2", "{action: warn, severities: {info: deny}}", (Action::Warn, Action::Warn)),
+        ("0.11", "audit", (Action::Audit, Action::Audit)),
+        ("0.11", "off", (Action::Off, Action::Off)),
+    ] {
+        let policy =
+            load_policy_with_spec(&format!("  extends: bounded\n  ruleset: '{pin}'\n  rules: {{{NEW}: {written}}}"));
+        assert_eq!(policy.action(NEW, Severity::Info), wanted, "{pin} {written}");
+        assert_eq!(policy.is_advisory(NEW), pin != "0.12");
+        assert_eq!(policy.action("replica-buffer-not-sized", Severity::Info).0, Action::Mutate);
+    }
+}
+
+#[test]
 fn a_rule_is_active_only_at_its_doors() {
     let policy = load_profile("baseline").unwrap();
     for door in [Door::Admission, Door::Files, Door::Cluster] {

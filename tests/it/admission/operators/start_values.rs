@@ -125,6 +125,7 @@ fn an_opstree_pod_starts_with_the_derived_maxmemory_and_the_resources_policy() {
     let lines = pod.start_lines();
     assert_eq!(lines[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
     assert!(lines.iter().any(|line| line.starts_with("client-output-buffer-limit pubsub 25mb")), "{lines:?}");
+    assert!(lines.contains(&"maxmemory-clients 92mb"), "{lines:?}");
     assert_eq!(pod.object["spec"]["containers"][0]["env"][0]["name"], "EXTERNAL_CONFIG_FILE");
     assert_eq!(pod.args(), "");
 
