@@ -2,6 +2,7 @@
 """Runs real servers in memory cgroups with the arguments that `plimsoll fix` writes, and prints who survived.
 
 A cell gives the peak in percent of the limit, or a death: `K` if Plimsoll had foretold it, `K!` if not.
+A `d` and a number follow the peak if `maxmemory-clients` disconnected that many clients.
 The servers take turns, so that each load meets each of them. survive.py describes the loads.
 Exit code: 0 if the profiles did what docs/size.md says, or if no cgroup can be made; else 1.
 """
@@ -29,6 +30,9 @@ LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.
 WARNING_RULE = "burst-exceeds-headroom"
+CLIENT_LIMIT = "--maxmemory-clients"
+# A server that peaks below this percentage of its limit without that option must not lose a client to it.
+SAFE_PERCENT = 80
 
 
 @dataclass(frozen=True)
@@ -86,11 +90,17 @@ class Outcome:
     is_killed: bool
     is_foretold: bool
     peak_mib: int
+    dropped_clients: int
+    # If clients were dropped: the same run without the limit on their buffers.
+    unlimited: Outcome | None = None
+
+    def percent(self) -> float:
+        return 100 * self.peak_mib / self.limit_mib
 
     def cell(self) -> str:
         if self.is_killed:
             return "K" if self.is_foretold or self.profile == UNPATCHED else "K!"
-        return str(round(100 * self.peak_mib / self.limit_mib))
+        return str(round(self.percent())) + (f"d{self.dropped_clients}" if self.dropped_clients else "")
 
 
 def workload(name: str, load: Load, limit_mib: int, arguments: list[str]) -> list[Json]:
@@ -144,6 +154,8 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     # The master comes first.
     rate = re.search(r"(?:above about|fits even at) ([\d,]+) writes/s", " ".join(model.split()))
     arguments = master["spec"]["template"]["spec"]["containers"][0]["args"]
+    if profile == "bounded" and CLIENT_LIMIT not in arguments:
+        sys.exit(f"{load.title}, {limit_mib}Mi: bounded writes no {CLIENT_LIMIT}: {arguments}")
     return Setup(arguments, warning, int(rate[1].replace(",", "")) if rate else None)
 
 
@@ -166,6 +178,16 @@ def find_servers() -> list[Path]:
     return found
 
 
+def observe(server: Path, load: Load, limit_mib: int, profile: str, setup: Setup, cgroup: Path) -> Outcome:
+    result = run(server, load, limit_mib, setup.arguments, cgroup)
+    dropped, unlimited = result.get("evicted_clients", 0), None
+    if dropped and CLIENT_LIMIT in setup.arguments:
+        at = setup.arguments.index(CLIENT_LIMIT)
+        unlimited = observe(server, load, limit_mib, UNPATCHED, Setup(setup.arguments[:at] + setup.arguments[at + 2 :]), cgroup)
+    is_killed = result["verdict"] == "killed"
+    return Outcome(load, limit_mib, profile, is_killed, setup.foretells(load), result["peak_mib"], dropped, unlimited)
+
+
 def measure(options: argparse.Namespace, servers: list[Path]) -> list[Outcome]:
     outcomes = []
     for row, load in enumerate([SNAPSHOT, STALL, SUBSCRIBER] if options.short else LOADS):
@@ -174,9 +196,7 @@ def measure(options: argparse.Namespace, servers: list[Path]) -> list[Outcome]:
             server = servers[(row + column) % len(servers)]
             for profile in PROFILES:
                 setup = set_up(options.binary, profile, load, limit_mib)
-                result = run(server, load, limit_mib, setup.arguments, options.cgroup)
-                is_killed = result["verdict"] == "killed"
-                outcomes.append(Outcome(load, limit_mib, profile, is_killed, setup.foretells(load), result["peak_mib"]))
+                outcomes.append(observe(server, load, limit_mib, profile, setup, options.cgroup))
                 print(f"{load.title}, {limit_mib}Mi, {profile}: {outcomes[-1].cell()} {setup.arguments}", file=sys.stderr)
     return outcomes
 
@@ -191,6 +211,10 @@ def print_table(outcomes: list[Outcome]) -> None:
         killed = [one.is_killed for one in outcomes if one.profile == name]
         totals.append(f"**{sum(killed)} of {len(killed)}**")
     print("| **killed** |", " | ".join(totals), "|")
+    print("\n| load | limit | dropped clients | peak without maxmemory-clients |\n|---|---|---|---|")
+    for one in outcomes:
+        if one.unlimited:
+            print(f"| {one.load.title} | {one.limit_mib}Mi | {one.dropped_clients} | {one.unlimited.cell()} |")
 
 
 def check_rates(options: argparse.Namespace, servers: list[Path]) -> list[str]:
@@ -212,12 +236,15 @@ def check_rates(options: argparse.Namespace, servers: list[Path]) -> list[str]:
     return faults
 
 
-def find_faults(outcomes: list[Outcome], allowed_deaths: int) -> list[str]:
+def find_faults(outcomes: list[Outcome]) -> list[str]:
     faults = []
     deaths = [one for one in outcomes if one.is_killed]
     lost = sum(one.profile == "bounded" for one in deaths)
-    if lost > allowed_deaths:
+    if lost:
         faults.append(f"bounded lost {lost} servers")
+    for one in outcomes:
+        if one.unlimited and not one.unlimited.is_killed and one.unlimited.percent() < SAFE_PERCENT:
+            faults.append(f"{one.profile} dropped clients without need under {one.load.title} at {one.limit_mib}Mi")
     for one in deaths:
         if one.profile == "production" and not one.is_foretold and one.load != FRAGMENTATION:
             faults.append(f"production did not foretell the death under {one.load.title} at {one.limit_mib}Mi")
@@ -253,7 +280,7 @@ def main() -> int:
         return left_out("there is no redis-server; `make programs` installs some")
     outcomes = measure(options, servers)
     print_table(outcomes)
-    faults = find_faults(outcomes, allowed_deaths=0 if options.short else 1) + check_rates(options, servers)
+    faults = find_faults(outcomes) + check_rates(options, servers)
     for fault in faults:
         print(f"FAILED: {fault}", file=sys.stderr)
     return int(bool(faults))
