@@ -48,7 +48,7 @@ impl<'a> ExcerptSourceFile<'a> {
         let (workload, place) = self.place;
         let path = Path::new(self.name);
         if self.name != STDIN && path.is_file() {
-            return Some(decode_file(read_file_unless_too_large(path).ok()?).ok()?.0.into());
+            return Some(decode_file(&read_file_unless_too_large(path).ok()?).text.into_owned().into());
         }
         // Standard input and pipes can be read only once, so the text that was kept in memory is used.
         workload.file_text_of_place_if_in_memory(place).map(Cow::Borrowed)

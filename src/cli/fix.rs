@@ -301,8 +301,9 @@ fn fix_stdin_manifests(
     wanted: &WantedServers,
     is_diff: bool,
 ) -> Result<ComputedFixes, CliError> {
-    let (text, _) = yaml::decode_file(bytes.to_vec()).map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
-    let mut set = ManifestSet::from_text(STDIN, &text, input.options.namespace.as_deref());
+    let decoded = yaml::decode_file(bytes);
+    decoded.require_text().map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
+    let mut set = ManifestSet::from_text(STDIN, &decoded.text, input.options.namespace.as_deref());
     print_manifest_diagnostics(&set);
     print_unrelated_notes([&set], "check", false);
     let (policies, mistakes) = add_namespaces_purposes_and_clients_to_policies(

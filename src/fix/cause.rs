@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use crate::kubernetes::ObjectRef;
 use crate::policy::Ruleset;
-use crate::yaml::{Diagnostic, EditError};
+use crate::yaml::{Diagnostic, EditError, InvalidBytes};
 
 /// The reason why a file is not edited. The message is printed after the file's name.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum FileRefusal {
     #[error("it changed after it was read; run `plimsoll fix` again")]
     ChangedMeanwhile,
-    #[error("its encoding can't be kept; save it as UTF-8")]
-    Encoding,
+    #[error(transparent)]
+    Encoding(InvalidBytes),
     #[error("it is not a regular file; pipe it into `{}`", format_stream_command())]
     NotRegular,
     #[error("it is a template of a Helm chart; use `{}` as a post-renderer", format_stream_command())]

@@ -55,7 +55,7 @@ fn merge_edited_documents(file: &mut EditedFile, other: &EditedFile) -> Option<(
             text.replace_range(own.start..own.end, new);
         }
     }
-    let (_, encoding) = yaml::decode_file(file.old_bytes.clone()).ok()?;
-    (file.new_bytes, file.new_text) = (yaml::encode_file(&text, encoding)?, text);
+    file.new_bytes = yaml::decode_file(&file.old_bytes).encode(&text).ok()?;
+    file.new_text = text;
     Some(())
 }

@@ -36,8 +36,8 @@ pub(super) fn write_changed_objects_into_file_text(
     bytes: Vec<u8>,
     changed: &[ChangedDocument],
 ) -> Result<EditedFile, Box<Diagnostic>> {
-    let (text, encoding) =
-        yaml::decode_file(bytes.clone()).map_err(|_| FileRefusal::ChangedMeanwhile.to_diagnostic(file_name))?;
+    let decoded = yaml::decode_file(&bytes);
+    let text: &str = &decoded.text;
     let mut pending: PendingObjectsByLine = BTreeMap::new();
     for change in changed {
         let (line, path) = change.document.start_line_and_yaml_path();
@@ -46,9 +46,9 @@ pub(super) fn write_changed_objects_into_file_text(
     let (mut edited, mut copied) = (String::with_capacity(text.len() + 256), 0);
     for part in split_documents(text.as_bytes()) {
         let Some(objects) = pending.get_mut(&part.line) else { continue };
-        for piece in split_concatenated_json_values(&text, part) {
+        for piece in split_concatenated_json_values(text, part) {
             edited.push_str(text.get(copied..piece.start).unwrap_or_default());
-            edited.push_str(&edit_document_text(file_name, &text, piece, objects)?);
+            edited.push_str(&edit_document_text(file_name, text, piece, objects)?);
             copied = piece.end;
         }
     }
@@ -56,9 +56,9 @@ pub(super) fn write_changed_objects_into_file_text(
     if pending.values().flat_map(BTreeMap::values).any(|remaining| !remaining.is_empty()) {
         return Err(FileRefusal::ChangedMeanwhile.to_diagnostic(file_name).into());
     }
-    let new_bytes = yaml::encode_file(&edited, encoding);
-    let new_bytes = new_bytes.ok_or_else(|| FileRefusal::Encoding.to_diagnostic(file_name))?;
-    Ok(EditedFile { name: Arc::clone(file_name), old_bytes: bytes, new_bytes, old_text: text, new_text: edited })
+    let new_bytes = decoded.encode(&edited).map_err(|error| FileRefusal::Encoding(error).to_diagnostic(file_name))?;
+    let old_text = decoded.text.into_owned();
+    Ok(EditedFile { name: Arc::clone(file_name), old_bytes: bytes, new_bytes, old_text, new_text: edited })
 }
 
 /// The changed objects by the first line of their document.

@@ -84,8 +84,8 @@ impl DocumentSource {
             Self::Text(text) => Cow::Borrowed(text.as_bytes()),
             Self::ClusterJson(text) => Cow::Borrowed(text.as_bytes()),
             Self::File(path) => {
-                let decoded = read_file_unless_too_large(path).ok().and_then(|bytes| decode_file(bytes).ok());
-                Cow::Owned(decoded.map(|(text, _)| text.into_bytes()).unwrap_or_default())
+                let bytes = read_file_unless_too_large(path).unwrap_or_default();
+                Cow::Owned(decode_file(&bytes).text.into_owned().into_bytes())
             }
             Self::Item(item) => item.list_source.read_list_item(item.range),
         }

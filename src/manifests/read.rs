@@ -1,5 +1,6 @@
 //! Reads manifest files and standard input, and collects their objects and diagnostics.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,7 +16,7 @@ use super::read_bounded;
 use super::read_result::{FILES_AT_ONCE, Manifests, ObjectNote, RetentionChooser};
 use super::relevance::split_notes_by_relevance;
 use super::signs;
-use crate::yaml::{DecodeError, Diagnostic, decode_file, warn_about_invalid_utf8_outside_comments};
+use crate::yaml::{Diagnostic, decode_file};
 
 /// The file name that stands for standard input in diagnostics and source locations.
 pub(crate) const STDIN: &str = "<stdin>";
@@ -108,6 +109,21 @@ impl Manifests {
     fn for_unreadable_file(file_name: &str, reason: String) -> Self {
         Self { diagnostics: vec![Diagnostic::of_file(file_name, reason)], unread_redis_count: 1, ..Self::default() }
     }
+
+    /// Creates the result for a file that is not text. Its ASCII characters show whether it may define a Redis.
+    fn for_file_that_is_not_text(file_name: &str, reason: String, bytes: &[u8]) -> Self {
+        if signs::is_archive(bytes) {
+            return Self::for_unreadable_file(file_name, reason);
+        }
+        let (mut manifests, diagnostic) = (Self::default(), Diagnostic::of_file(file_name, reason));
+        let ascii_text = signs::keep_ascii_characters(bytes);
+        if signs::looks_like_manifest(&ascii_text) {
+            manifests.add_read_error(diagnostic, signs::mentions_redis_or_is_truncated_workload(&ascii_text));
+        } else {
+            manifests.skipped.push(diagnostic);
+        }
+        manifests
+    }
 }
 
 fn read_manifest_file(path: &Path, choose_retention: Option<RetentionChooser>) -> Manifests {
@@ -158,24 +174,21 @@ fn decode_and_parse_manifests(
     bytes: Vec<u8>,
     choose_retention: Option<RetentionChooser>,
 ) -> Manifests {
-    let is_utf8 = !bytes.iter().take(2).any(|byte| *byte == 0) && std::str::from_utf8(&bytes).is_ok();
-    let ascii_text = if is_utf8 { String::new() } else { signs::keep_ascii_characters(&bytes) };
-    let (text, encoding) = match decode_file(bytes) {
-        Ok(decoded) => decoded,
-        Err(error) => {
-            let (mut manifests, diagnostic) = (Manifests::default(), Diagnostic::of_file(file_name, error.to_string()));
-            match error {
-                DecodeError::Compressed => manifests.add_read_error(diagnostic, true),
-                _ if signs::looks_like_manifest(&ascii_text) => {
-                    manifests.add_read_error(diagnostic, signs::mentions_redis_or_is_truncated_workload(&ascii_text));
-                }
-                _ => manifests.skipped.push(diagnostic),
-            }
-            return manifests;
-        }
+    let decoded = decode_file(&bytes);
+    let replaced = decoded.warn_about_invalid_bytes_outside_comments(file_name);
+    let hides_objects = signs::has_objects_that_text_lacks(&bytes, &decoded.text);
+    let reason = match decoded.require_text() {
+        Err(error) => Some(error.to_string()),
+        Ok(()) if hides_objects => Some("mixes UTF-16 with another encoding; save it as UTF-8".to_owned()),
+        Ok(()) => None,
     };
-    drop(ascii_text);
-    let replaced = warn_about_invalid_utf8_outside_comments(file_name, &text, encoding);
+    let unread = reason.map(|reason| Manifests::for_file_that_is_not_text(file_name, reason, &bytes));
+    let changed_text = match decoded.text {
+        // A copy would double the memory of a large dump.
+        Cow::Borrowed(text) if text.len() == bytes.len() => None,
+        text => Some(text.into_owned()),
+    };
+    let text = changed_text.unwrap_or_else(|| String::from_utf8(bytes).unwrap_or_default());
     let mut manifests = match reread_path.filter(|_| text.len() <= MAX_REREAD_SIZE) {
         Some(reread_path) => parse_manifest_text(
             file_name,
@@ -185,6 +198,11 @@ fn decode_and_parse_manifests(
         ),
         None => parse_in_memory_text(file_name, text, choose_retention),
     };
+    match unread {
+        Some(unread) if manifests.object_count == 0 => return unread,
+        Some(unread) if hides_objects => manifests.append(unread),
+        _ => {}
+    }
     if let Some(note) = replaced
         && manifests.object_count > 0
     {

@@ -73,6 +73,17 @@ pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
     false
 }
 
+/// Returns true for a gzip or zip file, which may hold a manifest without showing any sign of it.
+pub(super) fn is_archive(bytes: &[u8]) -> bool {
+    bytes.starts_with(b"\x1F\x8B") || bytes.starts_with(b"PK\x03\x04")
+}
+
+/// Returns true if `bytes` show more objects than their decoded `text`, as when `>>` has appended in another encoding.
+pub(super) fn has_objects_that_text_lacks(bytes: &[u8], text: &str) -> bool {
+    bytes.contains(&0)
+        && keep_ascii_characters(bytes).matches("apiVersion").count() > text.matches("apiVersion").count()
+}
+
 /// Returns the non-NUL ASCII characters of `bytes`, whatever their encoding.
 pub(super) fn keep_ascii_characters(bytes: &[u8]) -> String {
     bytes.iter().filter(|byte| **byte != 0 && byte.is_ascii()).map(|byte| char::from(*byte)).collect()

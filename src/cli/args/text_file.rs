@@ -6,7 +6,7 @@ use std::path::Path;
 use super::diagnostics::print_diagnostics;
 use crate::cli::failure::CliError;
 use crate::manifests::{STDIN, read_file_unless_too_large, read_stdin_unless_too_large};
-use crate::yaml::{decode_file, parse_objects, warn_about_invalid_utf8_outside_comments};
+use crate::yaml::{decode_file, parse_objects};
 
 /// The description of a policy file, for error messages.
 pub(crate) const POLICY_FILE_DESCRIPTION: &str = "a YAML file with RedisPolicy or RedisPolicyException objects";
@@ -32,9 +32,10 @@ pub(crate) fn read_text_file_without_yaml_notes(
     let bytes = read.map_err(|error| {
         CliError::Usage(format!("{name}: {}", describe_read_error(&error, path.is_dir(), expected_content)))
     })?;
-    let (text, encoding) = decode_file(bytes).map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
-    print_diagnostics(warn_about_invalid_utf8_outside_comments(&name, &text, encoding).as_slice());
-    Ok((name, text))
+    let decoded = decode_file(&bytes);
+    decoded.require_text().map_err(|error| CliError::Usage(format!("{name}: {error}")))?;
+    print_diagnostics(decoded.warn_about_invalid_bytes_outside_comments(&name).as_slice());
+    Ok((name, decoded.text.into_owned()))
 }
 
 /// Describes why a file or folder can't be read, and what was expected at its path.

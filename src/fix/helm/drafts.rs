@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use super::unwritable::UnwritableReason;
+use crate::fix::cause::FileRefusal;
 use crate::fix::file::EditedFile;
 use crate::fix::sealed::find_reason_not_to_edit_file;
 use crate::manifests::read_file_unless_too_large;
@@ -41,8 +42,10 @@ impl<'a> SourceFileCache<'a> {
             return Some(Rc::clone(file));
         }
         let bytes = read_file_unless_too_large(&canonical_path).ok()?;
-        let (text, _) = yaml::decode_file(bytes.clone()).ok()?;
-        let lock = match find_reason_not_to_edit_file(name, &canonical_path, &text) {
+        let decoded = yaml::decode_file(&bytes);
+        let invalid = decoded.require_lossless().err().map(FileRefusal::Encoding);
+        let text = decoded.text.into_owned();
+        let lock = match find_reason_not_to_edit_file(name, &canonical_path, &text).or(invalid) {
             Some(cause) => Some(UnwritableReason::Sealed(Arc::clone(name), Rc::new(cause))),
             None => {
                 (!self.is_among_files_to_fix(&canonical_path)).then(|| UnwritableReason::NotNamed(Arc::clone(name)))
@@ -68,16 +71,15 @@ impl<'a> SourceFileCache<'a> {
                 && canonical_path.ancestors().any(|folder| self.editable_paths.contains(&folder.join("Chart.yaml"))))
     }
 
-    /// Returns the edited files with their old and new content; `None` if a new text can't use its file's encoding.
+    /// Returns the edited files with their old and new content; `None` if one of them has invalid bytes.
     pub(super) fn list_edited_files(&self, drafts: &EditedTexts) -> Option<Vec<EditedFile>> {
         let mut edited = Vec::new();
         for (canonical_path, new_text) in &drafts.0 {
             let file = Rc::clone(self.read.borrow().get(canonical_path)?);
-            let (_, encoding) = yaml::decode_file(file.bytes.clone()).ok()?;
             edited.push(EditedFile {
                 name: Arc::clone(&file.name),
                 old_bytes: file.bytes.clone(),
-                new_bytes: yaml::encode_file(new_text, encoding)?,
+                new_bytes: yaml::decode_file(&file.bytes).encode(new_text).ok()?,
                 old_text: file.text.clone(),
                 new_text: new_text.to_string(),
             });

@@ -16,15 +16,16 @@ use crate::manifests::{KustomizeOverlay, OverlayFragment, read_file_unless_too_l
 use crate::rules::Edit;
 use crate::yaml;
 
-/// Returns the edited files; `None` if a file can no longer be read, or its encoding can't represent the edit.
+/// Returns the edited files; `None` if a file can no longer be read, or has invalid bytes.
 pub(super) fn list_edited_files(edits: &OverlayEdits) -> Option<Vec<EditedFile>> {
     edits.drafts.iter().map(|(file, text)| make_edited_file(file, edits.names.get(file)?, text)).collect()
 }
 
 fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
     let old_bytes = if file.exists() { read_file_unless_too_large(file).ok()? } else { Vec::new() };
-    let (old_text, encoding) = yaml::decode_file(old_bytes.clone()).ok()?;
-    let new_bytes = yaml::encode_file(text, encoding)?;
+    let decoded = yaml::decode_file(&old_bytes);
+    let new_bytes = decoded.encode(text).ok()?;
+    let old_text = decoded.text.into_owned();
     Some(EditedFile { name: Arc::clone(name), old_bytes, new_bytes, old_text, new_text: text.to_owned() })
 }
 

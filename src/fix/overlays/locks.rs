@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::text::read_file_text;
 use crate::fix::cause::FileRefusal;
 use crate::fix::sealed::find_reason_not_to_edit_file;
-use crate::manifests::{ProjectOverlays, YamlAddress};
+use crate::manifests::{ProjectOverlays, YamlAddress, read_file_unless_too_large};
+use crate::yaml::decode_file;
 
 pub(super) struct OverlayFileLocks<'a> {
     /// The canonical paths of the files that the user named.
@@ -28,9 +28,13 @@ impl OverlayFileLocks<'_> {
         {
             return Some(format!("{name} is not edited: {} reads it, and can't be built", overlay.display_file_name()));
         }
-        let cause = match self.overlays.find_outside_overlay_that_reads(file) {
-            Some(overlay) => FileRefusal::UnnamedOverlay(overlay.display_file_name().to_owned()),
-            None => find_reason_not_to_edit_file(name, file, &read_file_text(file)?)?,
+        let cause = if let Some(overlay) = self.overlays.find_outside_overlay_that_reads(file) {
+            FileRefusal::UnnamedOverlay(overlay.display_file_name().to_owned())
+        } else {
+            let bytes = read_file_unless_too_large(file).ok()?;
+            let decoded = decode_file(&bytes);
+            let invalid = decoded.require_lossless().err().map(FileRefusal::Encoding);
+            find_reason_not_to_edit_file(name, file, &decoded.text).or(invalid)?
         };
         Some(format!("{name} is not edited: {cause}"))
     }

@@ -12,7 +12,8 @@ use crate::yaml::{self, ObjectEdit, parse_document, split_documents};
 pub(super) const APPEND: &str = "-";
 
 pub(super) fn read_file_text(file: &Path) -> Option<String> {
-    yaml::decode_file(read_file_unless_too_large(file).ok()?).ok().map(|(text, _)| text)
+    let bytes = read_file_unless_too_large(file).ok()?;
+    Some(yaml::decode_file(&bytes).text.into_owned())
 }
 
 /// Returns `text` with `value` written at the path `hops`; `None` if the layout or a YAML anchor prevents the edit.

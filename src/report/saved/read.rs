@@ -57,13 +57,10 @@ impl SavedReport {
     /// # Errors
     /// Fails if `text` is not a report, or has another format version.
     pub(crate) fn read(text: &[u8]) -> Result<Self, ReadError> {
-        // PowerShell saves redirected output as UTF-16, or with a byte order mark, so other text is decoded first.
-        if text.first() == Some(&b'{') && text.get(1) != Some(&0) && std::str::from_utf8(text).is_ok() {
-            return Self::parse_utf8_json(text);
-        }
-        let (text, _) =
-            decode_file(text.to_vec()).map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
-        Self::parse_utf8_json(text.as_bytes())
+        // PowerShell saves redirected output as UTF-16, or with a byte order mark.
+        let decoded = decode_file(text);
+        decoded.require_text().map_err(|error| serde_json::Error::custom(format_args!("it {error}")))?;
+        Self::parse_utf8_json(decoded.text.as_bytes())
     }
 
     fn parse_utf8_json(text: &[u8]) -> Result<Self, ReadError> {

@@ -113,7 +113,8 @@ fn unreadable_policy_path_error_states_the_expected_input() {
     );
     assert_eq!(
         wrong(&["policy", "check", wide.to_str().unwrap()]),
-        "plimsoll: DIR/wide.yaml: is UTF-16 without a byte order mark, which kubectl does not read; save it as UTF-8\n"
+        "plimsoll: DIR/wide.yaml: is not UTF-8 text on line 1, nor intact UTF-16 with a byte order mark; unpack it, or \
+         save it as UTF-8\n"
     );
     assert!(
         wrong(&["policy", "test", wide.to_str().unwrap()]).contains("DIR/wide.yaml: is a file; expected a folder with")

@@ -1,4 +1,4 @@
-//! Files on disk: encodings, modes, links, and those that are refused.
+//! Files on disk: modes, links, and those that are refused.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -44,23 +44,6 @@ fn fix(path: &Path) -> Answer {
 
 fn read(folder: &TempDir, name: &str) -> String {
     fs::read_to_string(folder.path().join(name)).unwrap()
-}
-
-#[test]
-fn file_encoding_is_preserved() {
-    let encodings: [fn(&str) -> Vec<u8>; 4] = [
-        |text| format!("\u{feff}{text}").into_bytes(),
-        |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-        |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        |text| text.chars().map(|letter| u8::try_from(letter).unwrap()).collect(),
-    ];
-    for encode in encodings {
-        let folder = folder_with(&[]);
-        let file = folder.path().join("cache.yaml");
-        fs::write(&file, encode(CACHE)).unwrap();
-        let answer = fix(&file);
-        assert_eq!(fs::read(&file).unwrap(), encode(&fixed(CACHE)), "{}", answer.err);
-    }
 }
 
 #[test]

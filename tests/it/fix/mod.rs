@@ -7,6 +7,7 @@ mod commands_law;
 mod deployed;
 mod deployed_law;
 mod diffs;
+mod encodings;
 mod files;
 mod hashes;
 mod held;

@@ -144,10 +144,10 @@ impl ReadablePath {
         Location { file: self.display_name(), span: Span::empty_at(Position::START) }
     }
 
-    /// Reads the file as text; `None` if it is not a readable text file.
+    /// Reads the file as text; `None` if it is not a readable file.
     pub(crate) fn read_text(&self) -> Option<String> {
         let bytes = self.canonical.is_file().then(|| read_file_unless_too_large(&self.canonical))?.ok()?;
-        decode_file(bytes).ok().map(|(text, _)| text)
+        Some(decode_file(&bytes).text.into_owned())
     }
 }
 
