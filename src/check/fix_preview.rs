@@ -10,6 +10,7 @@ use crate::manifests::{ManifestWorkload, STDIN, is_test_data_folder, map_in_para
 use crate::policy::Policies;
 use crate::report::CheckedWorkload;
 use crate::rules::Applicability;
+use crate::yaml::decode_file;
 
 /// The fixes that `plimsoll fix` would try on one workload.
 #[derive(Clone)]
@@ -71,7 +72,7 @@ fn list_generated_files(workloads: &[ManifestWorkload]) -> BTreeSet<String> {
     let plain = workloads.iter().filter(|workload| !workload.is_rendered());
     let mut files: BTreeSet<String> = plain.map(|workload| workload.file().to_owned()).collect();
     files.retain(|file| {
-        read_start_of_file(Path::new(file)).is_some_and(|head| has_generated_header(&String::from_utf8_lossy(&head)))
+        read_start_of_file(Path::new(file)).is_some_and(|head| has_generated_header(&decode_file(&head).text))
     });
     files
 }

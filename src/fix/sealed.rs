@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::cause::FileRefusal;
 use crate::manifests::{STDIN, find_repository_root};
-use crate::yaml::{has_only_blanks_comments_and_markers, parse_objects};
+use crate::yaml::{decode_file, has_only_blanks_comments_and_markers, parse_objects};
 
 /// The annotation in which `kubectl sigstore sign` stores its signature.
 const SIGNATURE_ANNOTATION: &str = "cosign.sigstore.dev/signature";
@@ -90,7 +90,8 @@ fn is_marked_generated_in_gitattributes(real_path: &Path) -> bool {
             continue;
         }
         let mut patterns = GitignoreBuilder::new(folder);
-        for line in fs::read_to_string(file).unwrap_or_default().lines() {
+        let bytes = fs::read(file).unwrap_or_default();
+        for line in decode_file(&bytes).text.lines() {
             let mut words = line.split_whitespace();
             let pattern = words.next().unwrap_or_default();
             let negation = match words.rfind(|word| word.contains("linguist-generated")) {

@@ -12,6 +12,7 @@ use crate::cli::failure::CliError;
 use crate::manifests::{PathBoundary, find_all_as_plain_files, quote_toml_string, read_file_unless_too_large};
 use crate::policy::{DEFAULT_PROFILE, Ruleset};
 use crate::report::format_count_with_noun;
+use crate::yaml::decode_file;
 
 pub(super) const VALUES: &str = "plimsoll-values.yaml";
 
@@ -100,7 +101,7 @@ fn find_terraform_file(repository_root: &Path) -> Option<PathBuf> {
         let is_terraform = entry.path().extension().is_some_and(|extension| extension == "tf" || extension == "tofu");
         if is_terraform && entry.file_type().is_some_and(|kind| kind.is_file()) {
             let bytes = read_file_unless_too_large(entry.path()).unwrap_or_default();
-            if resource.is_match(&String::from_utf8_lossy(&bytes)) {
+            if resource.is_match(&decode_file(&bytes).text) {
                 return Some(entry.into_path());
             }
         }
@@ -120,7 +121,7 @@ fn find_argo_application_file(settings: &Settings, repository_root: &Path) -> Op
         .into_iter()
         .find(|file| {
             let bytes = read_file_unless_too_large(file).unwrap_or_default();
-            let text = String::from_utf8_lossy(&bytes);
+            let text = decode_file(&bytes).text;
             text.contains("argoproj.io/v1") && kind.is_match(&text)
         })
 }

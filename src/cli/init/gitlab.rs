@@ -11,7 +11,7 @@ use crate::cli::args::settings_file::SettingsFile;
 use crate::cli::failure::CliError;
 use crate::kubernetes::{array_at, text_at};
 use crate::manifests::{quote_toml_string, read_file_unless_too_large};
-use crate::yaml::parse_objects;
+use crate::yaml::{decode_file, parse_objects};
 
 pub(super) const FILE: &str = ".gitlab/plimsoll.yml";
 pub(super) const PIPELINE: &str = ".gitlab-ci.yml";
@@ -35,7 +35,7 @@ pub(super) fn write_ci_job(
     let command = format!("plimsoll check {paths}{}", if allows_downloads { " --allow-download" } else { "" });
     let mut job = JOB.replace("VERSION", env!("CARGO_PKG_VERSION")).replace("plimsoll check .", &command);
     let bytes = read_file_unless_too_large(&repository_root.join(PIPELINE)).unwrap_or_default();
-    let documents = parse_objects(PIPELINE, &String::from_utf8_lossy(&bytes));
+    let documents = parse_objects(PIPELINE, &decode_file(&bytes).text);
     // The pipeline is the last YAML document, because a header document with `spec` may precede it.
     let pipeline = documents.objects.last().map_or(&Value::Null, |document| &document.value);
     let has_rules = has_job_for_every_merge_request(pipeline);

@@ -11,6 +11,7 @@ use tar::{Archive, Entry};
 use super::archive_limits::{ExceededChartLimit, MAX_BYTES, check_archive_limits, check_path_limits};
 use crate::manifests::files::CHART;
 use crate::manifests::render::tools::vetted_copy::create_file_with_parents;
+use crate::yaml::decode_file;
 
 const MAX_CHART_YAML: u64 = 1 << 20;
 
@@ -19,9 +20,9 @@ pub(crate) fn read_chart_yaml(archive: &Path) -> io::Result<String> {
     for entry in open_size_limited_archive(archive)?.entries()? {
         let entry = entry?;
         if find_file_path_within_chart(&entry)?.is_some_and(|path| path.as_os_str() == CHART) {
-            let mut text = String::new();
-            entry.take(MAX_CHART_YAML).read_to_string(&mut text)?;
-            return Ok(text);
+            let mut bytes = Vec::new();
+            entry.take(MAX_CHART_YAML).read_to_end(&mut bytes)?;
+            return Ok(decode_file(&bytes).text.into_owned());
         }
     }
     Err(io::Error::other("it has no Chart.yaml"))

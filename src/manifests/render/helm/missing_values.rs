@@ -15,6 +15,7 @@ use crate::manifests::render::caveats::RenderCaveats;
 use crate::manifests::render::obstacle::{HELM_EXECUTION_ERROR_PREFIX, RenderError};
 use crate::manifests::render::sources::signs::{RedisLikelihood, is_redis_server_name};
 use crate::manifests::render::tools::command::RenderTools;
+use crate::yaml::decode_file;
 
 /// The maximum number of Helm runs for one chart. Helm reports only one failure in each run.
 const MAX_RUNS: usize = 32;
@@ -184,7 +185,8 @@ fn list_templates_named_in_error(error: &str, chart_folder: &Path) -> Vec<Failed
         let Some(path) = captures.get(1).map(|path| path.as_str()).filter(|path| !path.contains("..")) else {
             continue;
         };
-        let Ok(text) = fs::read_to_string(chart_folder.join(path)) else { continue };
+        let Ok(bytes) = fs::read(chart_folder.join(path)) else { continue };
+        let text = decode_file(&bytes).text.into_owned();
         let line = captures.get(2).and_then(|line| line.as_str().parse().ok());
         templates.push(FailedTemplate { path: path.to_owned(), text, line });
     }

@@ -35,7 +35,7 @@ use crate::manifests::render::sources::signs::RedisLikelihood;
 use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::set::ManifestSet;
-use crate::yaml::Diagnostic;
+use crate::yaml::{Diagnostic, decode_file};
 
 /// The maximum number of build rounds, which limits how deeply Flux or Argo CD objects that deploy each other are
 /// followed.
@@ -473,7 +473,7 @@ impl OverlayBuildSelection {
 
 fn read_only_secret_manifests(files: &[PathBuf]) -> ManifestSet {
     let mut files = files.to_vec();
-    let may_contain_secret = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("Secret");
+    let may_contain_secret = |bytes: Vec<u8>| decode_file(&bytes).text.contains("Secret");
     files.retain(|file| {
         file.as_os_str() != "-" && file.is_file() && read_file_unless_too_large(file).is_ok_and(may_contain_secret)
     });

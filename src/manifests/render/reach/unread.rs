@@ -11,6 +11,7 @@ use crate::manifests::files::{CHART, KUSTOMIZATIONS, has_extension, parent_folde
 use crate::manifests::read_bounded::read_file_unless_too_large;
 use crate::manifests::render::helm::helmfile::name_lock_of_helmfile;
 use crate::manifests::render::sources::paths::normalize_path_lexically;
+use crate::yaml::decode_file;
 
 /// The file extensions, grouped by language, of files that may import each other from any folder.
 const IMPORTING_LANGUAGE_EXTENSIONS: [&[&str]; 3] = [&["jsonnet", "libsonnet"], &["cue"], &["pkl"]];
@@ -133,7 +134,7 @@ fn list_mentioned_paths(text: &str, folder: &Path) -> Vec<MentionedPath> {
 
 fn read_text_or_empty(file: &Path) -> String {
     let bytes = if file.is_file() { read_file_unless_too_large(file).unwrap_or_default() } else { Vec::new() };
-    String::from_utf8_lossy(&bytes).into_owned()
+    decode_file(&bytes).text.into_owned()
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use crate::manifests::render::helm::public_charts::is_third_party_chart;
 use crate::manifests::render::options::RenderOptions;
 use crate::manifests::render::project::Project;
 use crate::manifests::render::tools::vetted_copy::ChartFiles;
-use crate::yaml::Diagnostic;
+use crate::yaml::{Diagnostic, decode_file};
 
 const MAX_LISTED_FOLDERS: usize = 5;
 
@@ -120,9 +120,14 @@ fn may_skipped_folder_define_redis(
         inside.remove_files(&overlay.list_input_paths().map(Path::to_owned).collect());
     }
     let mut files = inside.files.iter().chain(&inside.tool_files).filter_map(|file| ReadablePath::new(file, boundary));
-    let mut heads = inside.unread_files.iter().filter_map(|file| String::from_utf8(read_start_of_file(file)?).ok());
+    let mut heads = inside.unread_files.iter().filter_map(|file| read_start_of_file(file));
     files.any(|file| RedisLikelihood::from_text(&file.read_text().unwrap_or_default()) >= RedisLikelihood::Mention)
-        || heads.any(|text| RedisLikelihood::from_text(&text).is_server_likely())
+        || heads.any(|head| is_text_with_likely_server(&head))
+}
+
+fn is_text_with_likely_server(bytes: &[u8]) -> bool {
+    let decoded = decode_file(bytes);
+    decoded.require_text().is_ok() && RedisLikelihood::from_text(&decoded.text).is_server_likely()
 }
 
 fn read_paths_deployed_by_gitops_files(sources: &ProjectSources, boundary: &PathBoundary) -> Vec<DeployedPaths> {

@@ -11,7 +11,7 @@ use crate::kubernetes::has_redis_or_dragonfly_keyword;
 use crate::manifests::files::{CHART, has_extension, parent_folder};
 use crate::manifests::parallel::map_in_parallel;
 use crate::manifests::read_bounded::read_file_unless_too_large;
-use crate::yaml::{Diagnostic, Location, Span};
+use crate::yaml::{Diagnostic, Location, Span, decode_file};
 
 /// The file extensions of documentation, logs, backups and other files that are not deployed.
 const NON_SOURCE_EXTENSIONS: [&str; 22] = [
@@ -109,12 +109,11 @@ fn belongs_to_chart(file: &Path) -> bool {
 /// Returns the text of a file in lower case; `None` unless it is a small text file that mentions Redis.
 fn read_small_file_lowercased_if_mentions_redis(file: &Path) -> Option<String> {
     fs::metadata(file).ok().filter(|metadata| metadata.is_file() && metadata.len() <= MAX_SEARCHED_FILE_BYTES)?;
-    let mut bytes = read_file_unless_too_large(file).ok().filter(|bytes| !bytes.contains(&0))?;
-    bytes.make_ascii_lowercase();
-    if !has_redis_or_dragonfly_keyword(&bytes) {
-        return None;
-    }
-    Some(String::from_utf8_lossy(&bytes).into_owned())
+    let bytes = read_file_unless_too_large(file).ok()?;
+    let decoded = decode_file(&bytes);
+    decoded.require_text().ok()?;
+    let text = decoded.text.to_ascii_lowercase();
+    has_redis_or_dragonfly_keyword(text.as_bytes()).then_some(text)
 }
 
 /// Returns true if another part of the run already reports or judges the server that `line` defines.
