@@ -124,10 +124,22 @@ fn require_password(site: &mut Site) {
 /// Stops the master while the application writes. These Sentinels fail over only when they are asked to.
 fn hand_over(site: &mut Site) {
     follow_lines(site);
-    let old = site.await_sentinels();
-    site.await_writes(5);
-    site.shell(&format!("kubectl delete pod {old}")).done();
-    assert_ne!(site.await_sentinels(), old);
+    let read_logs = |site: &Site| {
+        site.shell("kubectl get pods -o name | xargs -n 1 kubectl logs --all-containers --ignore-errors").stdout
+    };
+    for _ in 0..3 {
+        let old = site.await_sentinels();
+        site.await_writes(5);
+        let tilts = read_logs(site).matches("+tilt").count();
+        site.shell(&format!("kubectl delete pod {old}")).done();
+        if site.await_sentinels() != old {
+            return;
+        }
+        // On a busy machine a Sentinel may enter TILT mode meanwhile, and then no hook can get a failover from it.
+        let logs = read_logs(site);
+        assert!(logs.matches("+tilt").count() > tilts, "{old} is still the master:\n{logs}");
+    }
+    panic!("a Sentinel entered TILT mode during each handover");
 }
 
 fn keep_identity(site: &mut Site) {

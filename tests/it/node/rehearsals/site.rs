@@ -202,6 +202,10 @@ impl<'a> Site<'a> {
         wait_until("the Sentinels to agree", PATIENCE, || {
             let mut masters = Vec::new();
             for sentinel in pods.iter().filter(|pod| pod.has_sentinel) {
+                // A Sentinel that was kept from running for two seconds does not act for the next thirty.
+                if !self.ask(sentinel, "-p 26379 INFO sentinel").contains("sentinel_tilt:0") {
+                    return Err(format!("{} is in TILT mode", sentinel.name));
+                }
                 let master = self.ask(sentinel, "-p 26379 SENTINEL MASTER main");
                 let known = self.ask(sentinel, "-p 26379 SENTINEL REPLICAS main");
                 let in_sync = known.matches("master-link-status\nok").count();
