@@ -53,13 +53,14 @@ pub(crate) enum Source {
     Rollback,
     Previous,
     Adopted,
+    Resource,
 }
 
 impl Source {
-    /// Returns `None` for a derived value, which its rule explains.
+    /// Returns `None` for a derived value, which its rule explains, and for one that only a Pod gets.
     pub(crate) fn describe(self) -> Option<&'static str> {
         match self {
-            Self::Derived => None,
+            Self::Derived | Self::Resource => None,
             Self::Rollback => Some("this revision ran with it"),
             Self::Owned | Self::Previous => Some("it had a maxmemory before"),
             Self::Adopted => Some("`plimsoll adopt` chose it"),

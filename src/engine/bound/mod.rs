@@ -5,8 +5,7 @@
 //! into `Vetoes`. A new source of a value is a line of [`choose`].
 //!
 //! An operator's resource is chosen for like a workload. Its field reaches running Pods at once, so `operator/live.rs`
-//! delays what they can't hold. Its Pods start with the higher of that value and the one for their own limit
-//! (`mutate/operator_pod.rs`).
+//! delays what they can't hold.
 
 mod choice;
 mod fit;
@@ -38,8 +37,13 @@ pub(crate) fn choose(server: &ServerFacts) -> Choice {
             fit_marked(server).or_else(|| derive_unless_risky(server, server.derived))
         }
         Occasion::ConfigMap { .. } => derive_unless_risky(server, server.derived),
+        Occasion::ResizedPod { has_template_limit: true, .. } if is_marked_within_ratio(server) => None,
         Occasion::ResizedPod { .. } => server.derived.and(fit_marked(server)),
         Occasion::AdoptedPod { follows_limit } => adopt_unless_template_has_more(server, follows_limit),
+        Occasion::OperatorPod { in_resource: Some(0), .. }
+        | Occasion::OperatorPod { in_resource: None, has_operators_value: true, .. } => None,
+        Occasion::OperatorPod { in_resource: Some(bytes), is_outdated, .. } => Some(start(server, bytes, is_outdated)),
+        Occasion::OperatorPod { .. } => server.adopted.map(Choice::adopt),
     };
     let mut choice = choice.unwrap_or_default();
     choice.reasons.splice(..0, server.vetoes.list());
@@ -101,6 +105,20 @@ fn adopt_unless_owner_had_one(server: &ServerFacts) -> Option<Choice> {
 fn adopt_unless_template_has_more(server: &ServerFacts, follows_limit: bool) -> Option<Choice> {
     let bytes = if follows_limit { server.derived.or(server.adopted) } else { server.adopted }?;
     server.past.marked.as_ref().is_none_or(|marked| marked.bytes <= bytes).then(|| Choice::adopt(bytes))
+}
+
+/// The resource's value follows a raised limit only after the rollout, so the Pod's own limit may give it more.
+fn start(server: &ServerFacts, in_resource: u64, is_outdated: bool) -> Choice {
+    Choice::write(match server.derived {
+        Some(derived) if is_outdated || derived > in_resource => server.as_derived(derived),
+        _ => Bound { bytes: in_resource, source: Source::Resource, formula: None },
+    })
+}
+
+/// The mark may name an earlier limit than the template has. The Pod then runs with the template's value if that fits.
+fn is_marked_within_ratio(server: &ServerFacts) -> bool {
+    server.past.marked.as_ref().map(|marked| marked.bytes)
+        <= server.limit.map(|limit| server.derivation.ratio.of(limit))
 }
 
 fn fit_marked(server: &ServerFacts) -> Option<Choice> {

@@ -45,11 +45,14 @@ pub(crate) enum Occasion {
     Unread { has_later_flags: bool },
     /// Under `delivery: configmap`. A line `keeps` its value outside `enforce`, or if it returns after the owner's.
     ConfigMap { keeps: bool },
-    /// A new Pod whose limit is not that of its template. An autoscaler has `requested` what the last Pod used.
-    ResizedPod { may_load_data: bool, requested: u64, in_template: u64 },
+    /// A new Pod whose limit is not the one in the mark. An autoscaler has `requested` what the last Pod used.
+    ResizedPod { has_template_limit: bool, may_load_data: bool, requested: u64, in_template: u64 },
     /// A new Pod of an adopted workload. An operator's Pod that starts empty `follows_limit`, which is often the only
     /// field that can give it room.
     AdoptedPod { follows_limit: bool },
+    /// A new Pod of a known operator, which sends the value `in_resource` only later. That `is_outdated` if an old CRD
+    /// dropped it, and the limit has fallen since.
+    OperatorPod { in_resource: Option<u64>, is_outdated: bool, has_operators_value: bool },
 }
 
 #[derive(Default)]

@@ -4,7 +4,7 @@ use super::{Earlier, Measured, Occasion, Ownership, ServerFacts, choose};
 use crate::purpose::Purpose;
 
 /// The facts, and the value in MiB with its source and the reasons against it. The limit of 1024 derives 768.
-const TABLE: [(&str, &str); 38] = [
+const TABLE: [(&str, &str); 46] = [
     ("fix", "768 Derived"),
     ("no-limit", ""),
     ("fix running", "768 Derived MayHoldData"),
@@ -41,20 +41,34 @@ const TABLE: [(&str, &str); 38] = [
     ("empty-pod owned shrunk", "384 Derived"),
     ("loading-pod owned shrunk resilient", "384 Owned"),
     ("loading-pod owned grown", "1536 Owned"),
+    ("template-pod owned grown", ""),
+    ("template-pod owned shrunk", "384 Derived"),
+    ("operator-pod", "768 Derived"),
+    ("operator-pod shrunk adopted", "500 Resource"),
+    ("outdated-pod shrunk", "384 Derived"),
+    ("unlimited-pod adopted", ""),
+    ("bare-pod adopted", "238 Adopted"),
+    ("bounded-pod adopted", ""),
     ("adopted-pod adopted", "238 Adopted"),
     ("adopted-pod adopted owned", ""),
 ];
 
 fn add_fact(server: &mut ServerFacts, fact: &str) {
     let earlier = |mib: u64| Some(Earlier { bytes: mib << 20, limit: Some(1024 << 20), formula: None });
+    let (is_outdated, has_operators_value) = (fact == "outdated-pod", fact == "bounded-pod");
+    let operator_pod = |in_resource| Occasion::OperatorPod { in_resource, is_outdated, has_operators_value };
     match fact {
         "fix" => server.occasion = Occasion::Fix { proposed: server.derived },
         "no-limit" => *server = ServerFacts { occasion: Occasion::Fix { proposed: None }, ..ServerFacts::default() },
         "unread" | "unread-flags" => server.occasion = Occasion::Unread { has_later_flags: fact != "unread" },
         "config-map" | "kept-line" => server.occasion = Occasion::ConfigMap { keeps: fact == "kept-line" },
-        "empty-pod" | "loading-pod" => {
-            server.occasion = Occasion::ResizedPod { may_load_data: fact != "empty-pod", requested: 0, in_template: 0 };
+        "empty-pod" | "loading-pod" | "template-pod" => {
+            let (has_template_limit, may_load_data) = (fact == "template-pod", fact == "loading-pod");
+            server.occasion = Occasion::ResizedPod { has_template_limit, may_load_data, requested: 0, in_template: 0 };
         }
+        "operator-pod" | "outdated-pod" => server.occasion = operator_pod(Some(500 << 20)),
+        "unlimited-pod" => server.occasion = operator_pod(Some(0)),
+        "bare-pod" | "bounded-pod" => server.occasion = operator_pod(None),
         "adopted-pod" => server.occasion = Occasion::AdoptedPod { follows_limit: false },
         "shrunk" => (server.limit, server.derived) = (Some(512 << 20), Some(384 << 20)),
         "grown" => (server.limit, server.derived) = (Some(2048 << 20), Some(1536 << 20)),

@@ -71,15 +71,6 @@ impl NewPod<'_> {
         mark.entries.remove(&Key::directive(&server.name, MAXMEMORY))
     }
 
-    /// Returns true if the server has its template's limit, and that allows the owned maxmemory. The mark may name the
-    /// earlier limit from which the value was derived.
-    pub(super) fn keeps_template_value(&self, server: &Container, key: &Key) -> bool {
-        let Some(limit) = server.memory.limit_bytes() else { return false };
-        self.find_template_limit(server) == Some(limit)
-            && self.mark.entries.get(key).and_then(Entry::maxmemory_bytes)
-                <= Some(self.policy.derivation.ratio.of(limit))
-    }
-
     /// Returns the StatefulSet or ReplicaSet from whose template the Pod is made.
     fn controller(&self) -> Option<&Value> {
         self.review.surroundings.inventory.object(self.review.owners.first()?).found()

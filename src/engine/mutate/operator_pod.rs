@@ -5,6 +5,7 @@
 use serde_json::Value;
 
 use crate::engine::adoption::may_give_pods_maxmemory;
+use crate::engine::bound::{Occasion, ServerFacts, choose};
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, expand_components, find_component};
@@ -13,15 +14,10 @@ use crate::operators::{find_operator_of_resource, find_owning_operator_resource}
 use crate::patch::resource::{FieldEntries, read_entries_dropped_by_crd, with_fields_written};
 use crate::patch::start_file::{StartFilePlan, has_operators_maxmemory, record_start_lines};
 use crate::patch::{self, Key, Mark};
-use crate::policy::{Policies, Policy};
+use crate::policy::Policies;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Measurement, OutputBufferClass, has_no_maxmemory};
 use crate::workload::{Role, Workload};
-
-struct StartDirective {
-    name: &'static str,
-    value: String,
-}
 
 /// Returns the look-up of the resource that `child`, the Pod's workload, was made from, if the Pod may need a start value.
 pub(super) fn start_value_lookup(pod: &Workload, child: &Value) -> Option<Lookup> {
@@ -51,42 +47,42 @@ pub(super) fn with_start_value(
     if !may_give_pods_maxmemory(policies, policy, resource) {
         return None;
     }
-    let server = &component.operator_generated_redis_server()?.name;
+    let generated = component.operator_generated_redis_server()?;
+    let server = &generated.name;
     let model = review.surroundings.read_draft(pod)?;
-    let limit = model.containers.iter().find(|container| container.name == *server)?.memory.most_bytes();
-    let maxmemory = match read_live_directive(resource, component, MAXMEMORY) {
-        Some(value) => {
-            let sent = size::parse_redis_size(&value).filter(|bytes| *bytes > 0)?;
-            let derived = derive_for_limit(policy, resource, component, limit);
-            if was_dropped_for_higher_limit(&dropped, component) {
-                derived.unwrap_or(sent)
-            } else {
-                // The resource's maxmemory follows a raised limit only after the rollout.
-                sent.max(derived.unwrap_or(0))
-            }
-        }
-        None if delivery.file.as_ref().is_some_and(|file| has_operators_maxmemory(pod, file)) => return None,
-        None => {
-            Measurement::read_if_adopted(resource)?.maxmemory_for_next_pod(server, limit, policy.derivation.ratio)?
-        }
-    };
-    let mut directives = vec![StartDirective { name: MAXMEMORY, value: size::format_redis_size(maxmemory) }];
+    let container = model.containers.iter().find(|container| container.name == *server)?;
+    let limit = container.memory.most_bytes();
+    let derivation = effective_maxmemory_derivation(policy, resource);
+    let in_resource = read_live_directive(resource, component, MAXMEMORY);
+    let choice = choose(&ServerFacts {
+        occasion: Occasion::OperatorPod {
+            in_resource: in_resource.map(|value| size::parse_redis_size(&value).unwrap_or(0)),
+            is_outdated: was_dropped_for_higher_limit(&dropped, component),
+            has_operators_value: delivery.file.as_ref().is_some_and(|file| has_operators_maxmemory(pod, file)),
+        },
+        // Only the component's model shows whether the server forks.
+        derived: limit.and_then(|limit| derivation.maxmemory_for(&component.model, generated, limit)),
+        adopted: Measurement::read_if_adopted(resource)
+            .and_then(|adoption| adoption.maxmemory_for_next_pod(server, limit, derivation.ratio)),
+        ..ServerFacts::default()
+    });
+    let mut directives = vec![(MAXMEMORY, size::format_redis_size(choice.into_written()?.bytes))];
     // Without its eviction policy, a full cache would refuse writes until the operator reconciles.
     let mut buffers = vec![OutputBufferClass::Replica, OutputBufferClass::Subscriber];
     // The Pod may be of an older revision than the resource, with another image.
-    if model.containers.iter().any(|container| container.name == *server && container.accepts_maxmemory_clients) {
+    if container.accepts_maxmemory_clients {
         buffers.push(OutputBufferClass::Total);
     }
     for name in std::iter::once("maxmemory-policy").chain(buffers.into_iter().map(OutputBufferClass::directive_name)) {
-        directives.extend(read_live_directive(resource, component, name).map(|value| StartDirective { name, value }));
+        directives.extend(read_live_directive(resource, component, name).map(|value| (name, value)));
     }
-    let lines: Vec<String> = directives.iter().map(|each| format!("{} {}", each.name, each.value)).collect();
+    let lines: Vec<String> = directives.iter().map(|(name, value)| format!("{name} {value}")).collect();
     let mut pod = pod.clone();
     match &delivery.file {
         Some(file) => StartFilePlan::new(&pod, server, file)?.write(&mut pod, &lines).ok()?,
         None if model.servers().any(has_no_maxmemory) => {
             let mut mark = Mark::default();
-            for StartDirective { name, value } in &directives {
+            for (name, value) in &directives {
                 let (model, key) = (review.surroundings.read_draft(&pod)?, Key::directive(server, name));
                 patch::add_and_record_directive((&mut pod, &mut mark), &model, &key, value, None).ok()?;
             }
@@ -95,13 +91,6 @@ pub(super) fn with_start_value(
         None => return None,
     }
     Some(pod)
-}
-
-/// Derives a maxmemory for the Pod's limit, by the resource's percentage if it has one. Only the component's model shows
-/// whether the server forks.
-fn derive_for_limit(policy: &Policy, resource: &Value, component: &ComponentModel, limit: Option<u64>) -> Option<u64> {
-    let server = component.operator_generated_redis_server()?;
-    effective_maxmemory_derivation(policy, resource).maxmemory_for(&component.model, server, limit?)
 }
 
 /// Returns true if the resource's limit has fallen since its maxmemory was dropped. No update adjusts such an entry.

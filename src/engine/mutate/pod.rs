@@ -14,7 +14,7 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Verdict;
 use crate::kubernetes::{Kind, Lookup};
 use crate::operators::find_owning_operator_resource;
-use crate::patch::{self, Entry, Key, Mark, ownership, plan};
+use crate::patch::{self, Key, Mark, ownership, plan};
 use crate::policy::{Mode, Policies, Target};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
 use crate::rules::{self, OutputBufferClass, maxmemory::size, may_load_data_at_startup};
@@ -38,10 +38,13 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         // A plan's maxmemory was lowered for the limit that has just been restored.
         let server = match &with_restored_limits {
             Some(_) => pod.servers().find(|server| server.name == key.container && key.path == size::MAXMEMORY)?,
-            None => find_server_with_changed_limit(pod, mark, key)
-                .filter(|server| !new_pod.keeps_template_value(server, key))?,
+            None => find_server_with_changed_limit(pod, mark, key)?,
         };
-        choose_maxmemory_for_changed_limit(&new_pod, pod, server, mark.entries.get(key)?).map(size::format_redis_size)
+        let has_template_limit =
+            with_restored_limits.is_none() && new_pod.find_template_limit(server) == server.memory.limit_bytes();
+        let mut facts = read_facts_of_resized_server(&new_pod, pod, server, has_template_limit);
+        facts.past.marked = Earlier::from_entry(mark.entries.get(key)?);
+        Some(size::format_redis_size(choose(&facts).into_written()?.bytes))
     });
     let is_bounded = match find_owning_operator_resource(owner) {
         Some(resource) => {
@@ -117,12 +120,12 @@ fn find_server_with_changed_limit<'w>(pod: &'w Workload, mark: &Mark, key: &Key)
     (server.memory.limit_bytes()? != mark.entries.get(key)?.limit_bytes()?).then_some(server)
 }
 
-fn choose_maxmemory_for_changed_limit(
+fn read_facts_of_resized_server(
     new_pod: &NewPod,
     pod: &Workload,
     server: &Container,
-    owned: &Entry,
-) -> Option<u64> {
+    has_template_limit: bool,
+) -> ServerFacts {
     let NewPod { review, policy, .. } = new_pod;
     let may_load_data = may_load_data_at_startup(pod, server);
     let mut requested = 0;
@@ -134,8 +137,6 @@ fn choose_maxmemory_for_changed_limit(
         requested = request.min(max_data_bytes_under_limit(limit));
     }
     let in_template = new_pod.find_owned_maxmemory(server).and_then(|entry| entry.maxmemory_bytes()).unwrap_or(0);
-    let occasion = Occasion::ResizedPod { may_load_data, requested, in_template };
-    let mut facts = ServerFacts::new(occasion, policy.derivation, pod, server);
-    facts.past.marked = Earlier::from_entry(owned);
-    Some(choose(&facts).into_written()?.bytes)
+    let occasion = Occasion::ResizedPod { has_template_limit, may_load_data, requested, in_template };
+    ServerFacts::new(occasion, policy.derivation, pod, server)
 }

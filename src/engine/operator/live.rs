@@ -33,7 +33,8 @@ impl Assessor<'_, '_> {
         };
         let buffer = OutputBufferClass::from_directive_name(write.field.directive_name_or_path_in_block());
         // An operator whose `CONFIG SET` fails on the old Pods may never replace them.
-        let mut running = self.history.old_components.iter().filter_map(ComponentModel::operator_generated_redis_server);
+        let mut running =
+            self.history.old_components.iter().filter_map(ComponentModel::operator_generated_redis_server);
         if buffer.is_some_and(|buffer| running.any(|server| !buffer.is_accepted_by(server))) {
             assessment.withhold_fix_as_risky("the running servers may refuse it", false);
             return;
