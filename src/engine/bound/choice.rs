@@ -134,7 +134,7 @@ pub(crate) struct Risks {
     /// Set only for the first maxmemory of a running server.
     pub(crate) measured: Option<Measured>,
     /// The rule finds its fix unsafe: the server is neither new nor adopted, Plimsoll doesn't own the value, and the
-    /// policy's `existing` doesn't allow it.
+    /// policy's `existing` doesn't allow it. In the audit, also if a running server holds more than the value.
     pub(crate) may_hold_data: bool,
     /// A server that is not a declared cache is created over an old volume, and would evict what it loads.
     pub(crate) may_evict_old_keys: bool,

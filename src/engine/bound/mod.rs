@@ -4,24 +4,32 @@
 //! A new reason to withhold a value goes into `Risks` if a value that the server ran with outweighs it, and otherwise
 //! into `Vetoes`. A new source of a value is a line of [`choose`].
 //!
-//! An operator's resource is chosen for like a workload. Its field reaches running Pods at once, so `operator/live.rs`
-//! delays what they can't hold.
+//! The value for an operator's resource then passes [`pace`], because it reaches running Pods at once. It is withheld if
+//! one of them has no maxmemory and was not measured. Where a workload has [`Occasion::Keep`], a resource has
+//! [`refit_kept_field`].
+//!
+//! No step elsewhere picks another value. A value may still go unwritten: the policy's `delivery` or the operator has no
+//! place for it, components that share a field need different ones, or `plimsoll fix` holds an edit back.
 
 mod choice;
 mod fit;
+mod live;
 mod server;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use self::choice::{Bound, Choice, KEPT, Measured, Reason, Risks, Source, Vetoes};
 use self::fit::fit;
+pub(crate) use self::live::{FieldValue, Running, pace, refit_kept_field};
 pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory_and_limit};
 
 /// The first line that applies gives the value. A veto then withholds it, whatever its source.
 ///
-/// The limit is settled before, and without one nothing is derived. So a server gets no value if it is refused the
-/// default limit: its master or its dump may be larger, its eviction policy would wake, or its image is unknown. And it
-/// gets only the adopted value while a measurement that may no longer hold withholds the recorded limit.
+/// Three reasons come before this order, and leave it no limit to derive from:
+/// 1. A create whose look-up failed is answered with `try again`.
+/// 2. A new server is refused the default limit if its master or its dump may be larger, its eviction policy would wake,
+///    or its image is unknown. It then gets no value.
+/// 3. An adopted server lacks the recorded limit while its measurement may no longer hold. It gets the adopted value.
 pub(crate) fn choose(server: &ServerFacts) -> Choice {
     let choice = match server.occasion {
         Occasion::Fix { proposed } => restore_rollback(server)

@@ -14,7 +14,7 @@ pub(crate) struct ServerFacts {
     pub(crate) limit: Option<u64>,
     /// What the policy's formula gives for the limit.
     pub(crate) derived: Option<u64>,
-    /// What `plimsoll adopt` chose, if it still applies.
+    /// What `plimsoll adopt` chose, if it still applies. Under a limit it is at most the policy's ratio.
     pub(crate) adopted: Option<u64>,
     pub(crate) past: Past,
     pub(crate) risks: Risks,
@@ -36,7 +36,8 @@ impl ServerFacts {
 #[derive(Clone, Copy, Default)]
 pub(crate) enum Occasion {
     /// A create or a rollout under `enforce`, or a finding of `check` or the audit. `proposed` is what the rule derives
-    /// from the limit, raised to an owned value that still suits it; `None` if the rule has only advice.
+    /// from the limit; `None` if it has only advice. It is at least the owned value, if the limit is the same or under
+    /// `resilient` has grown, unless the policy's `override` or an operator's percentage asks for less.
     Fix { proposed: Option<u64> },
     /// A rollout under `warn` or `observe`, one in place, or one to a ConfigMap's value that would be denied.
     #[default]

@@ -1,6 +1,6 @@
 use jiff::Timestamp;
 
-use super::{Earlier, Measured, Occasion, Ownership, ServerFacts, choose};
+use super::{Earlier, FieldValue, Measured, Occasion, Ownership, Running, ServerFacts, choose, pace, refit_kept_field};
 use crate::purpose::Purpose;
 
 /// The facts, and the value in MiB with its source and the reasons against it. The limit of 1024 derives 768.
@@ -105,5 +105,24 @@ fn the_first_reason_that_applies_decides() {
             words.push(format!("{reason:?}").split('(').next().unwrap().to_owned());
         }
         assert_eq!(words.join(" "), expected, "{facts}");
+    }
+}
+
+#[test]
+fn running_servers_get_the_nearest_safe_value() {
+    let value = |bytes| FieldValue { bytes, derived: None };
+    let running = || Running { value: value(400), is_owned: true, ..Running::default() };
+    for (wanted, running, paced, kept) in [
+        (200, running(), 400, None),
+        (200, Running { may_lower: true, ..running() }, 200, Some(200)),
+        (200, Running { earlier: Some(200), is_owned: false, ..running() }, 200, None),
+        (800, running(), 400, None),
+        (800, Running { derived: Some(value(600)), ..running() }, 600, None),
+        (800, Running { earlier: Some(700), ..running() }, 700, None),
+        (800, Running { earlier: Some(800), ..running() }, 800, Some(800)),
+        (800, Running { earlier: Some(800), ceiling: Some(value(500)), ..running() }, 500, Some(500)),
+    ] {
+        assert_eq!(pace(value(wanted), &running).bytes, paced);
+        assert_eq!(refit_kept_field(&[value(wanted)], &running).map(|value| value.bytes), kept);
     }
 }

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use super::live::{derive_maxmemory_for_largest_component, derive_maxmemory_for_smallest_component};
+use super::live::derive_maxmemory_per_component;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::bound::{FieldValue, refit_kept_field};
 use crate::engine::capacity::default_limit::{OwnedMemory, denies_low_memory_request};
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::request::intent::is_opted_out;
@@ -16,7 +17,7 @@ use crate::operators::ResourceField;
 use crate::patch::Entry;
 use crate::patch::resource::{FieldEntries, ResourceDraft, has_users_original_value};
 use crate::policy::Mode;
-use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{OutputBufferClass, has_no_maxmemory};
 use crate::workload::Fact;
 
@@ -165,25 +166,21 @@ fn restore_directive_if_needed(
         }
         return;
     }
-    let derivation = readers.first().map(|(_, component)| {
-        effective_maxmemory_derivation(assessor.policy_for_component(&draft.object, component), &draft.object)
-    });
-    if let Some(derivation) = derivation
-        && let Some(running) = entry.maxmemory_bytes()
-        && let Some(higher) = derive_maxmemory_for_smallest_component(&readers, derivation, field)
-        && higher.maxmemory_bytes() > Some(running)
-        && let Some(restored) = assessor.choose_maxmemory_for_rollback(&higher, running)
+    let mut refitted = None;
+    if field.directive_name_or_path_in_block() == MAXMEMORY
+        && let Some((bytes, (_, first))) = entry.maxmemory_bytes().zip(readers.first())
     {
-        draft.write_owned_value(field, &restored.value, restored.derived.as_ref());
-        return;
+        let object = &draft.object;
+        let derivation = effective_maxmemory_derivation(assessor.policy_for_component(object, first), object);
+        let derived = derive_maxmemory_per_component(&readers, derivation).unwrap_or_default();
+        let running =
+            assessor.read_running(Resource { object, components }, field, FieldValue { bytes, derived: None });
+        refitted = refit_kept_field(&derived, &running);
     }
-    let is_lowered = field.directive_name_or_path_in_block() == MAXMEMORY
-        && assessor.lowers_memory_limit(Resource { object: &draft.object, components }, field);
-    let lower = derivation
-        .filter(|_| is_lowered)
-        .and_then(|derivation| derive_maxmemory_for_largest_component(&readers, derivation, field));
-    match lower.filter(|lower| lower.maxmemory_bytes() < entry.maxmemory_bytes()) {
-        Some(lower) => draft.write_owned_value(field, &lower.value, lower.derived.as_ref()),
+    match refitted {
+        Some(FieldValue { bytes, derived }) => {
+            draft.write_owned_value(field, &size::format_redis_size(bytes).into(), derived.as_ref())
+        }
         None => draft.restore_owned_value(field, entry),
     };
 }

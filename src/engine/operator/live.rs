@@ -1,17 +1,18 @@
-//! Restricts fixes to live fields, which the operator applies to running servers without a rollout. A lower maxmemory
-//! evicts keys immediately, and a higher maxmemory reaches the old Pods before their memory limit is raised.
+//! Restricts fixes to live fields, which the operator applies to running servers without a rollout, and reads the facts
+//! from which `bound` paces a maxmemory.
 
 use serde_json::Value;
 
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::{FieldValue, Running, find_maxmemory_and_limit, pace};
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::{Lookup, ObjectRef, quote_for_shell};
 use crate::operators::{ResourceField, find_operator_of_resource};
-use crate::patch::earlier_maxmemory;
+use crate::patch::Entry;
+use crate::patch::earlier_maxmemory::read_highest_earlier_maxmemory;
 use crate::patch::resource::FieldMark;
 use crate::policy::{Action, Policy};
 use crate::rules::maxmemory::headroom::max_data_bytes_under_limit;
@@ -137,7 +138,7 @@ impl Assessor<'_, '_> {
         }) {
             let readers = find_components_reading_field(stored.object, self.history.old_components, field);
             if smallest_memory_limit_among_components(&readers) > entry.limit_bytes()
-                || earlier_maxmemory::read_highest_earlier_maxmemory(stored, field).is_some()
+                || read_highest_earlier_maxmemory(stored, field).is_some()
             {
                 lookups.extend(
                     readers.iter().flat_map(|(_, component)| component.list_child_workloads()).map(Lookup::Object),
@@ -149,7 +150,7 @@ impl Assessor<'_, '_> {
 
     /// Returns true if the update lowers the smallest memory limit of the components that read `field`, or sets their
     /// first limit.
-    pub(super) fn lowers_memory_limit(&self, resource: Resource, field: &ResourceField) -> bool {
+    fn lowers_memory_limit(&self, resource: Resource, field: &ResourceField) -> bool {
         let before = self.prior_object().and_then(|stored| {
             smallest_memory_limit_among_components(&find_components_reading_field(
                 stored,
@@ -177,7 +178,7 @@ impl Assessor<'_, '_> {
         let (field, wanted) = (&write.field, write.maxmemory_bytes()?);
         let old = find_components_reading_field(self.prior_object()?, self.history.old_components, field);
         let adoption = Measurement::read_if_adopted(new.object);
-        let mut running = None;
+        let mut highest = None;
         for (_, component) in &old {
             let server = &component.operator_generated_redis_server()?.name;
             let bytes = match (find_maxmemory_and_limit(Some(&component.model), server), &adoption) {
@@ -189,86 +190,42 @@ impl Assessor<'_, '_> {
                 (None, Some(_)) if component.pod_count() == Some(0) => continue,
                 (None, _) => return None,
             };
-            running = running.max(Some(bytes));
+            highest = highest.max(Some(bytes));
         }
-        let running = running?;
+        let entry = marked.owned.get(field);
+        let mut running = self.read_running(new, field, to_marked_value(highest?, entry));
+        running.is_owned = entry.is_some();
         let derivation = effective_maxmemory_derivation(policy, new.object);
         let share_before = effective_maxmemory_derivation(policy, self.prior_object()?).asked_share();
-        let has_new_share = derivation.asked_share().is_some_and(|share| Some(share) != share_before);
-        if wanted == running || (wanted < running && (has_new_share || self.lowers_memory_limit(new, field))) {
-            return Some(write.clone());
-        }
-        if (wanted > running || !marked.owned.contains_key(field))
-            && let Some(earlier_value) = self.choose_maxmemory_for_rollback(write, running)
-        {
-            return Some(earlier_value);
-        }
+        running.may_lower |= derivation.asked_share().is_some_and(|share| Some(share) != share_before);
         let is_rollout_complete = old.iter().all(|(_, component)| {
             component.list_child_workloads().iter().all(|child| self.all_pods_have_stored_limit(component, child))
         });
-        let within_old_limit = derive_maxmemory_for_smallest_component(&old, derivation, field)
-            .filter(|within_old_limit| is_rollout_complete && within_old_limit.maxmemory_bytes() > Some(running));
-        match within_old_limit.filter(|_| wanted > running) {
-            Some(within_old_limit) if within_old_limit.maxmemory_bytes() < Some(wanted) => Some(within_old_limit),
-            Some(_) => Some(write.clone()),
-            None => {
-                // If the new limit allows more than the earlier, higher maxmemory, restore at least that earlier value.
-                let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(self.history.stored?, field)
-                    .unwrap_or(0)
-                    .min(wanted)
-                    .max(running);
-                let restored = self.choose_maxmemory_for_rollback(
-                    &maxmemory_write_keeping_limit_in_mark(earlier_value, field, marked),
-                    running,
-                );
-                Some(restored.unwrap_or_else(|| maxmemory_write_keeping_limit_in_mark(running, field, marked)))
-            }
+        if is_rollout_complete && let Some(derived) = derive_maxmemory_per_component(&old, derivation) {
+            running.derived = derived.into_iter().min_by_key(|value| value.bytes);
         }
+        let FieldValue { bytes, derived } =
+            pace(FieldValue { bytes: wanted, derived: write.derived.clone() }, &running);
+        Some(FieldWrite { field: field.clone(), value: size::format_redis_size(bytes).into(), derived })
     }
 
-    /// Returns the maxmemory to write if `write` is a rollback to a value that the servers had before; `None` if it is
-    /// not. `running_maxmemory` is their current maxmemory in bytes.
-    ///
-    /// The old Pods get the value immediately, because they may refuse writes until they do. The exception is if all
-    /// Pods are ready and run under a memory limit that is too low for the value. They then get the highest maxmemory
-    /// that fits.
-    pub(super) fn choose_maxmemory_for_rollback(
-        &self,
-        write: &FieldWrite,
-        running_maxmemory: u64,
-    ) -> Option<FieldWrite> {
-        let stored = self.history.stored?;
-        let wanted = write.maxmemory_bytes()?;
-        let earlier_value = earlier_maxmemory::read_highest_earlier_maxmemory(stored, &write.field)?;
-        if wanted > earlier_value || (wanted < running_maxmemory && wanted != earlier_value) {
-            return None;
-        }
-        let old = find_components_reading_field(stored.object, self.history.old_components, &write.field);
+    /// Reads the state of the servers that get their maxmemory `value` from `field`.
+    pub(super) fn read_running(&self, new: Resource, field: &ResourceField, value: FieldValue) -> Running {
+        let mut running = Running { value, may_lower: self.lowers_memory_limit(new, field), ..Running::default() };
+        let Some(stored) = self.history.stored else { return running };
+        let old = find_components_reading_field(stored.object, self.history.old_components, field);
+        let (limit, is_live) = (smallest_memory_limit_among_components(&old), field.is_applied_without_restart());
+        let marked = FieldMark::from_marked_object(stored);
+        let entry = marked.owned.get(field);
         // While a rollout that raises the memory limit is unfinished, the old Pods do not have the stored limit yet.
-        let lags = FieldMark::from_marked_object(stored)
-            .owned
-            .get(&write.field)
-            .is_some_and(|entry| smallest_memory_limit_among_components(&old) > entry.limit_bytes());
-        if write.field.is_applied_without_restart()
-            && lags
-            && old.iter().any(|(_, component)| self.has_unfinished_rollout(component))
-        {
-            return None;
+        let lags = entry.is_some_and(|entry| limit > entry.limit_bytes());
+        if !(is_live && lags && old.iter().any(|(_, component)| self.has_unfinished_rollout(component))) {
+            running.earlier = read_highest_earlier_maxmemory(stored, field);
         }
-        let most = smallest_memory_limit_among_components(&old)
-            .map_or(wanted, max_data_bytes_under_limit)
-            .max(running_maxmemory);
-        if write.field.is_applied_without_restart()
-            && wanted > most
-            && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component))
-        {
-            return Some(maxmemory_write_keeping_limit_in_mark(
-                most,
-                &write.field,
-                &FieldMark::from_marked_object(stored),
-            ));
+        if is_live && old.iter().all(|(_, component)| self.are_all_pods_ready_with_stored_limit(component)) {
+            running.ceiling = limit.map(|limit| to_marked_value(max_data_bytes_under_limit(limit), entry));
         }
-        Some(write.clone())
+        running
     }
 }
 
@@ -285,16 +242,10 @@ fn warn_of_maxmemory_kept_lower(resource: &Value, field: &ResourceField, kept: u
     format!("{name}: maxmemory is {kept}, not {wanted}: {} reaches the old Pods {step}", field.display_path())
 }
 
-/// Returns a write that sets maxmemory to `maxmemory_bytes` but keeps the previous memory limit in the mark's entry. A later
-/// update uses that limit to detect that the maxmemory still has to be raised.
-fn maxmemory_write_keeping_limit_in_mark(
-    maxmemory_bytes: u64,
-    field: &ResourceField,
-    marked: &FieldMark,
-) -> FieldWrite {
-    let entry = marked.owned.get(field);
+/// Returns a value that keeps the limit and the formula of the mark's entry.
+fn to_marked_value(bytes: u64, entry: Option<&Entry>) -> FieldValue {
     let derived = entry.and_then(|entry| Some(Derived { limit: entry.limit.clone()?, by: entry.derive.clone()? }));
-    FieldWrite { field: field.clone(), value: size::format_redis_size(maxmemory_bytes).into(), derived }
+    FieldValue { bytes, derived }
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
@@ -310,36 +261,17 @@ fn smallest_memory_limit_among_components(readers: &[(usize, &ComponentModel)]) 
     readers.iter().filter_map(|(_, component)| component.server_memory_limit_bytes()).min()
 }
 
-/// Derives a maxmemory for each component in `readers` and returns the lowest, which fits all their memory limits.
-pub(super) fn derive_maxmemory_for_smallest_component(
+/// Returns `None` unless a maxmemory can be derived for each component.
+pub(super) fn derive_maxmemory_per_component(
     readers: &[(usize, &ComponentModel)],
     derivation: Derivation,
-    field: &ResourceField,
-) -> Option<FieldWrite> {
-    derive_maxmemory_per_component(readers, derivation, field)?.into_iter().min_by_key(FieldWrite::maxmemory_bytes)
-}
-
-/// Derives a maxmemory for each component in `readers` and returns the highest. A lower value would evict keys that fit
-/// in the largest component.
-pub(super) fn derive_maxmemory_for_largest_component(
-    readers: &[(usize, &ComponentModel)],
-    derivation: Derivation,
-    field: &ResourceField,
-) -> Option<FieldWrite> {
-    derive_maxmemory_per_component(readers, derivation, field)?.into_iter().max_by_key(FieldWrite::maxmemory_bytes)
-}
-
-fn derive_maxmemory_per_component(
-    readers: &[(usize, &ComponentModel)],
-    derivation: Derivation,
-    field: &ResourceField,
-) -> Option<Vec<FieldWrite>> {
-    let mut writes = Vec::new();
+) -> Option<Vec<FieldValue>> {
+    let mut values = Vec::new();
     for (_, component) in readers {
         let server = component.operator_generated_redis_server()?;
         let bytes = derivation.maxmemory_for(&component.model, server, server.memory.limit_bytes()?)?;
         let derived = Some(Derived { limit: server.memory.limit_text()?, by: derivation.name() });
-        writes.push(FieldWrite { field: field.clone(), value: size::format_redis_size(bytes).into(), derived });
+        values.push(FieldValue { bytes, derived });
     }
-    Some(writes)
+    Some(values)
 }
