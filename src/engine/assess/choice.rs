@@ -71,8 +71,8 @@ impl Assessor<'_, '_> {
         server: &Container,
     ) -> ServerFacts {
         let (policy, component, history) = (assessed.policy, assessed.component, &self.history);
-        let mut past = Past::default();
-        // Only the patch of a Pod template restores what a rollout would remove.
+        let mut past = Past { is_left_alone: true, ..Past::read(history.find_old(component), None, &server.name) };
+        // Only the patch of a Pod template restores a revision, or a value that the rule finds unsafe.
         if let (Scope::Patching, Some(stored)) = (self.scope, history.stored) {
             let (_, otherwise) = policy.action(&assessment.violation.rule, assessment.violation.severity);
             past = Past::read(history.find_old(component), history.rollback_revision, &server.name);

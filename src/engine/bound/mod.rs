@@ -34,7 +34,7 @@ pub(crate) fn choose(server: &ServerFacts) -> Choice {
     let choice = match server.occasion {
         Occasion::Fix { proposed } => restore_rollback(server)
             .or_else(|| adopt_unless_below_data(server))
-            .or_else(|| restore_previous_if_unsafe(server, proposed))
+            .or_else(|| restore_previous_if_risky(server, proposed))
             .or_else(|| restore_deleted_if_risky(server, proposed))
             .or_else(|| derive_unless_risky(server, proposed)),
         // No veto applies: an opt-out, or a rollback that ran without, has already released the owned value.
@@ -67,9 +67,12 @@ fn adopt_unless_below_data(server: &ServerFacts) -> Option<Choice> {
     Some(Choice { reasons: Vec::from_iter(server.risks.find_data_above(bytes)), ..Choice::adopt(bytes) })
 }
 
-/// A rollout that removes the owner's value must not leave the server without one.
-fn restore_previous_if_unsafe(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
-    if server.past.is_left_alone || (proposed.is_some() && !server.risks.may_hold_data) {
+/// A rollout that removes the owner's value must not leave the server without one, unless the policy leaves it alone.
+/// A risk that withholds a value which the policy allows, such as a misspelt purpose, never does.
+fn restore_previous_if_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
+    let is_allowed = proposed.is_some() && !server.risks.may_hold_data;
+    let is_restored = if is_allowed { server.risks.find_first(proposed).is_some() } else { !server.past.is_left_alone };
+    if !is_restored {
         return None;
     }
     Some(keep_or_raise(server.past.previous.as_ref()?, server))

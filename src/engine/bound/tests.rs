@@ -4,7 +4,7 @@ use super::{Earlier, FieldValue, Measured, Occasion, Ownership, Running, ServerF
 use crate::purpose::Purpose;
 
 /// The facts, and the value in MiB with its source and the reasons against it. The limit of 1024 derives 768.
-const TABLE: [(&str, &str); 46] = [
+const TABLE: [(&str, &str); 48] = [
     ("fix", "768 Derived"),
     ("no-limit", ""),
     ("fix running", "768 Derived MayHoldData"),
@@ -13,6 +13,8 @@ const TABLE: [(&str, &str); 46] = [
     ("fix measured running", "768 Derived BelowData"),
     ("fix measured misspelt", "768 Derived MisspeltPurpose"),
     ("fix previous", "768 Derived"),
+    ("fix previous misspelt", "800 Previous"),
+    ("fix previous misspelt left-alone", "800 Previous"),
     ("fix previous running misspelt", "800 Previous"),
     ("fix previous running left-alone", "768 Derived MayHoldData"),
     ("fix previous running rollback", "600 Rollback"),
