@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::owned::BeforeRollout;
+use super::owned::RolloutContext;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::{Occasion, choose, find_maxmemory_and_limit};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::patch::ownership::{Record, Rollout};
@@ -48,12 +48,8 @@ pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) 
 
 /// Restores each owned maxmemory that would be replaced by a value which the policy denies. Returns a warning for each
 /// restored value.
-pub(super) fn keep_owned_maxmemory_over_denied_value(
-    policies: &Policies,
-    review: &Review,
-    prior: &BeforeRollout,
-    rollout: &mut Rollout,
-) -> Vec<String> {
+pub(super) fn keep_owned_maxmemory_over_denied_value(context: &RolloutContext, rollout: &mut Rollout) -> Vec<String> {
+    let RolloutContext { policies, policy, review, .. } = *context;
     let mut warnings = Vec::new();
     let surroundings = review.surroundings;
     let mut owned = rollout.carried.entries.keys().filter(|key| key.path == MAXMEMORY);
@@ -61,8 +57,7 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
         return warnings;
     }
     let Some(model) = surroundings.read_draft(&rollout.object) else { return warnings };
-    let assessor =
-        Assessor { policy: Some(prior.policy), scope: Scope::Staged, ..Assessor::new(policies, surroundings) };
+    let assessor = Assessor { policy: Some(policy), scope: Scope::Staged, ..Assessor::new(policies, surroundings) };
     for assessment in find_excessive_external_maxmemory(&assessor, &rollout.object, &model) {
         let key = Key::directive(&assessment.violation.subject, MAXMEMORY);
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
@@ -72,7 +67,8 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(
         {
             continue;
         }
-        let Some(chosen) = prior.choose_maxmemory_to_keep(rollout, &model, server) else { continue };
+        let choice = choose(&context.read_facts(Occasion::Keep, rollout, &model, server));
+        let Some(chosen) = choice.into_written() else { continue };
         let (bytes, derived) = (chosen.bytes, chosen.origin(server));
         let (mut object, mut mark) = (rollout.object.clone(), rollout.mark.clone());
         let kept = size::format_redis_size(bytes);

@@ -1,19 +1,24 @@
 //! Handles the values that were owned before a rollout: which are still needed, and which are not reported again.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
-use crate::engine::bound::{Bound, Earlier, Occasion, Ownership, Past, ServerFacts, choose};
+use crate::engine::bound::{Earlier, Occasion, Ownership, Past, ServerFacts};
 use crate::engine::message::overridden::replaces_users_directive;
-use crate::patch::ownership::{EarlierRevision, Rollout};
+use crate::engine::request::review::Review;
+use crate::patch::ownership::{EarlierRevision, ObjectStates, Rollout};
 use crate::patch::{self, Entry, Key, Mark};
-use crate::policy::Policy;
+use crate::policy::{Policies, Policy};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Finding, OutputBufferClass, SAVE, has_data_directory_on_no_volume};
+use crate::rules::{Derived, Edit, Finding, OutputBufferClass, SAVE, has_data_directory_on_no_volume};
 use crate::workload::{Container, Workload};
 
 /// What the steps of a rollout need to write owned values again without a rule.
-pub(super) struct BeforeRollout<'a> {
+pub(super) struct RolloutContext<'a> {
+    pub(super) policies: &'a Policies,
     pub(super) policy: &'a Policy,
+    pub(super) review: &'a Review<'a>,
     /// The stored workload, with the settings of its last rollout.
     pub(super) stored_workload: Option<&'a Workload>,
     /// True if it reads a ConfigMap and its last rollout was not recorded, so that its servers may differ.
@@ -21,7 +26,11 @@ pub(super) struct BeforeRollout<'a> {
     pub(super) rollback_revision: Option<&'a EarlierRevision>,
 }
 
-impl BeforeRollout<'_> {
+impl RolloutContext<'_> {
+    pub(super) fn read_model(&self, rollout: &Rollout) -> Option<Arc<Workload>> {
+        self.review.surroundings.read_draft(&rollout.object)
+    }
+
     pub(super) fn read_facts(
         &self,
         occasion: Occasion,
@@ -51,21 +60,22 @@ impl BeforeRollout<'_> {
         self.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
     }
 
-    pub(super) fn choose_maxmemory_to_keep(
-        &self,
-        rollout: &Rollout,
-        workload: &Workload,
-        server: &Container,
-    ) -> Option<Bound> {
-        choose(&self.read_facts(Occasion::Keep, rollout, workload, server)).into_written()
-    }
-
     /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.
     pub(super) fn list_save_and_buffer_entries_of_rollback(&self) -> Vec<(Key, Entry)> {
         let mut entries = self.rollback_revision.map(|revision| revision.mark.entries.clone()).unwrap_or_default();
         entries.retain(|key, _| key.path == SAVE || OutputBufferClass::from_directive_name(&key.path).is_some());
         entries.into_iter().collect()
     }
+}
+
+pub(super) fn received_and_stored_objects<'a>(review: &'a Review) -> ObjectStates<'a> {
+    let received = &*review.request.object;
+    ObjectStates { received, stored: review.prior.object.as_deref().unwrap_or(received) }
+}
+
+/// Writes a directive into the object and its mark. The validating webhook reports a maxmemory that found no place.
+pub(super) fn add_directive(rollout: &mut Rollout, model: &Workload, key: &Key, value: &str, from: Option<&Derived>) {
+    let _ = patch::add_and_record_directive((&mut rollout.object, &mut rollout.mark), model, key, value, from);
 }
 
 /// Returns true if the fix of `finding` only wrote the previously owned values again, even if they were derived

@@ -8,9 +8,9 @@ use serde_json::Value;
 
 use super::default_limit::keep_limit_range_default_limits;
 use super::denied_maxmemory::keep_owned_maxmemory_over_denied_value;
-use super::kept::restore_owned_values_and_read_model;
+use super::kept::keep_owned_values;
 use super::order::{sort_pubsub_buffer_fix_first_after_maxmemory, warn_of_reordered_options};
-use super::owned::{BeforeRollout, only_restores_owned_values};
+use super::owned::{RolloutContext, only_restores_owned_values, received_and_stored_objects};
 use super::patched::Mutation;
 use super::record::build_rollout_record;
 use super::unread_config::{
@@ -27,10 +27,7 @@ use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::validate::ratchet::component_at_last_rollout;
 use crate::kubernetes::{Inventory, KindRole, Lookup, is_kruise_in_place_update, json};
-use crate::patch::ownership::{
-    self, EarlierRevision, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ObjectStates, ParsedMark, Record, Rollout,
-    Update,
-};
+use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Edit, Lifecycle, SAVE, Violation};
@@ -102,8 +99,10 @@ fn patch_rollout<'p>(
     // The servers run with the settings of their last rollout, although their ConfigMap may have changed since.
     let at_rollout = component_at_last_rollout(review);
     let old = at_rollout.as_ref().map_or(review.old.as_slice(), std::slice::from_ref);
-    let prior = BeforeRollout {
+    let context = RolloutContext {
+        policies,
         policy,
+        review,
         stored_workload: old.first().map(|old| &*old.model),
         is_stored_workload_uncertain: at_rollout.is_none()
             && old.iter().any(|old| !old.model.outside_facts().is_empty()),
@@ -116,19 +115,21 @@ fn patch_rollout<'p>(
         mode != Mode::Enforce || stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
-        warnings = keep_owned_maxmemory_over_denied_value(policies, review, &prior, &mut rollout);
+        warnings = keep_owned_maxmemory_over_denied_value(&context, &mut rollout);
     }
     if mode == Mode::Observe {
         warnings.clear();
     }
     if only_keeps_owned {
-        return Some(Mutation { warnings, ..keep_owned_values_without_fixes(policies, review, mode, prior, rollout)? });
+        let model = keep_owned_values(context, &mut rollout);
+        write_mark_and_record(policies, &mut rollout, model.as_ref(), review)?;
+        return Some(Mutation { warnings, ..Mutation::from_object_to_store(rollout.object) });
     }
 
     // The next steps change the object and its owned values, so the model is read again after them.
-    add_waiting_directives(&mut rollout, review, &prior, &workload);
+    add_waiting_directives(&context, &mut rollout, &workload);
     review.assessor(policies).restore_users_requests_if_over_capacity(&mut rollout, &workload);
-    restore_owned_values_before_fixes(policies, &prior, review, &mut rollout);
+    restore_owned_values_before_fixes(&context, &mut rollout);
     let model = reread_model_if_changed(workload, received, &rollout, review.surroundings);
 
     let owned = rollout.owned_values();
@@ -146,13 +147,8 @@ fn patch_rollout<'p>(
 
 /// Writes the owned values again that no rule would write: limits from a LimitRange, and the bound of a server whose
 /// configuration is unreadable. An opt-out keeps only a limit that the policy requires.
-fn restore_owned_values_before_fixes(
-    policies: &Policies,
-    prior: &BeforeRollout,
-    review: &Review,
-    rollout: &mut Rollout,
-) {
-    let policy = prior.policy;
+fn restore_owned_values_before_fixes(context: &RolloutContext, rollout: &mut Rollout) {
+    let RolloutContext { policy, review, .. } = *context;
     let objects = received_and_stored_objects(review);
     let is_opted_out = is_opted_out(objects.received);
     if !is_opted_out || denies_low_memory_request(policy) {
@@ -160,17 +156,12 @@ fn restore_owned_values_before_fixes(
         keep_limit_range_default_limits(rollout, objects.stored, &in_object, review.surroundings.inventory);
     }
     if !is_opted_out {
-        restore_directives_if_config_unreadable(prior, rollout, &objects, review.surroundings);
+        restore_directives_if_config_unreadable(context, rollout);
         if !review.must_stay_as_sent() {
-            write_adoption_if_config_unreadable(policies, prior, rollout, review.surroundings);
+            write_adoption_if_config_unreadable(context, rollout);
         }
-        restore_limits_if_maxmemory_unknown(prior, rollout, review.surroundings);
+        restore_limits_if_maxmemory_unknown(context, rollout);
     }
-}
-
-fn received_and_stored_objects<'a>(review: &'a Review) -> ObjectStates<'a> {
-    let received = &*review.request.object;
-    ObjectStates { received, stored: review.prior.object.as_deref().unwrap_or(received) }
 }
 
 /// Applies a rollback and then an opt-out. In this order, the opt-out also removes the values that the rollback
@@ -186,40 +177,14 @@ fn apply_rollback_and_opt_out(rollout: &mut Rollout, review: &Review, revision: 
     }
 }
 
-/// Restores the owned values without running any rule, so no new value is added. Values that the user opts out of or
-/// overrides are not restored.
-fn keep_owned_values_without_fixes<'p>(
-    policies: &Policies,
-    review: &Review,
-    mode: Mode,
-    mut prior: BeforeRollout,
-    mut rollout: Rollout,
-) -> Option<Mutation<'p>> {
-    let is_opted_out = is_opted_out(&review.request.object);
-    let releases_all = is_opted_out && mode != Mode::Enforce;
-    let releases_request = review.lowers_request_for_pending_pod();
-    rollout.release_ownership(|key| releases_all || (releases_request && key.path == MEMORY_REQUEST_PATH));
-    if is_opted_out {
-        prior.rollback_revision = None;
-    }
-    let states = received_and_stored_objects(review);
-    // Adding a memory limit would turn an in-place update (OpenKruise) into a restart of the Pods.
-    if !is_kruise_in_place_update(states.stored, &rollout.object) {
-        let staying = prior.rollback_revision.map_or(&rollout.carried, |revision| &revision.mark).clone();
-        keep_limit_range_default_limits(&mut rollout, states.stored, &staying, review.surroundings.inventory);
-    }
-    let model = restore_owned_values_and_read_model(&mut rollout, &prior, &states, review.surroundings);
-    write_mark_and_record(policies, &mut rollout, model.as_ref(), review)?;
-    Some(Mutation::from_object_to_store(rollout.object))
-}
-
 /// Adds waiting entries for the directives that a running server may still get: directives that a new workload can't
 /// get until its configuration is readable, and directives that the target revision of a rollback owned.
-fn add_waiting_directives(rollout: &mut Rollout, review: &Review, prior: &BeforeRollout, workload: &Workload) {
+fn add_waiting_directives(context: &RolloutContext, rollout: &mut Rollout, workload: &Workload) {
+    let RolloutContext { policy, review, .. } = *context;
     if review.prior.lifecycle == Lifecycle::Creating {
-        rollout.waiting = list_directives_awaiting_configuration(prior.policy, workload, review.surroundings.inventory);
+        rollout.waiting = list_directives_awaiting_configuration(policy, workload, review.surroundings.inventory);
     }
-    for (key, entry) in prior.list_save_and_buffer_entries_of_rollback() {
+    for (key, entry) in context.list_save_and_buffer_entries_of_rollback() {
         rollout.waiting.entries.entry(key).or_insert(entry);
     }
 }

@@ -1,28 +1,24 @@
 //! Keeps a server's bound through a rollout after which its configuration is unknown, so that no rule would write it.
 
-use super::owned::{BeforeRollout, is_owned_directive_no_longer_needed};
+use super::owned::{RolloutContext, add_directive, is_owned_directive_no_longer_needed, received_and_stored_objects};
 use crate::engine::adoption::read_enforced_adoption;
-use crate::engine::bound::{Bound, Choice, KEPT, Occasion, Reason, ServerFacts, Source, choose};
-use crate::patch::ownership::{self, ObjectStates, Rollout};
+use crate::engine::bound::{Bound, KEPT, Occasion, Reason, ServerFacts, Source, choose};
+use crate::patch::ownership::{self, Rollout};
 use crate::patch::{self, DeliveryPath, Entry, Key};
-use crate::policy::{DeliveryMode, Policies};
+use crate::policy::DeliveryMode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{Derived, OutputBufferClass};
-use crate::workload::{Config, Container, OptionAppendTarget, Role, Surroundings, Workload};
+use crate::workload::{Config, Container, OptionAppendTarget, Role};
 
 /// Restores each owned directive whose effective value is unknown. A maxmemory is lowered to fit a new memory limit if
 /// necessary. A directive whose place no longer reaches the server moves to another place, if there is one.
-pub(super) fn restore_directives_if_config_unreadable(
-    prior: &BeforeRollout,
-    rollout: &mut Rollout,
-    states: &ObjectStates,
-    surroundings: Surroundings,
-) {
+pub(super) fn restore_directives_if_config_unreadable(context: &RolloutContext, rollout: &mut Rollout) {
     let previous_mark = rollout.carried.clone();
     if previous_mark.entries.values().all(|entry| entry.via.is_none()) {
         return;
     }
-    let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
+    let Some(workload) = context.read_model(rollout) else { return };
+    let states = received_and_stored_objects(context.review);
     let stored = ownership::roll_out(states.stored, previous_mark.clone()).object;
     let unpatched = rollout.object.clone();
     for (key, entry) in previous_mark.entries.iter().filter(|(_, entry)| entry.via.is_some()) {
@@ -35,29 +31,30 @@ pub(super) fn restore_directives_if_config_unreadable(
         {
             continue;
         }
-        if prior.ran_without(key) {
+        if context.ran_without(key) {
             rollout.release_ownership(|released| released == key);
             continue;
         }
         let adjusted_value = match OutputBufferClass::from_directive_name(&key.path) {
             Some(buffer) => buffer.derive_directive_value(server).map(|(value, _)| value),
             None if key.path == MAXMEMORY => {
-                let chosen = choose_if_unread(prior, rollout, &workload, server, None).into_written();
+                let chosen = choose(&context.read_facts(unread(server), rollout, &workload, server)).into_written();
                 let derived = chosen.filter(|chosen| chosen.source == Source::Derived);
                 derived.map(|derived| size::format_redis_size(derived.bytes))
             }
             None => None,
         };
         if is_place_still_read(entry, server) || patch::starts_alike(&stored, &unpatched, &key.container) {
-            rollout.restore(states, key, adjusted_value.as_deref());
+            rollout.restore(&states, key, adjusted_value.as_deref());
         }
         if !rollout.mark.entries.contains_key(key)
-            && prior.policy.delivery == DeliveryMode::Auto
+            && context.policy.delivery == DeliveryMode::Auto
             && server.has_place_beside_unread_maxmemory()
             && let Some(value) = entry.set.as_str()
         {
             let derived = entry.limit.clone().zip(entry.derive.clone()).map(|(limit, by)| Derived { limit, by });
-            add_directive(rollout, &workload, key, adjusted_value.as_deref().unwrap_or(value), derived.as_ref());
+            let value = adjusted_value.as_deref().unwrap_or(value);
+            add_directive(rollout, &workload.with_deliveries_if_unread(), key, value, derived.as_ref());
         }
         // A later rollout compares its limit with the one that the value was derived from.
         if let Some(entry) = rollout.mark.entries.get_mut(key).filter(|_| adjusted_value.is_some()) {
@@ -66,18 +63,8 @@ pub(super) fn restore_directives_if_config_unreadable(
     }
 }
 
-fn choose_if_unread(
-    prior: &BeforeRollout,
-    rollout: &Rollout,
-    workload: &Workload,
-    server: &Container,
-    adopted: Option<u64>,
-) -> Choice {
-    let has_later_flags = server.config.as_ref().is_some_and(|config| config.later_flags.is_some());
-    choose(&ServerFacts {
-        adopted,
-        ..prior.read_facts(Occasion::Unread { has_later_flags }, rollout, workload, server)
-    })
+fn unread(server: &Container) -> Occasion {
+    Occasion::Unread { has_later_flags: server.config.as_ref().is_some_and(|config| config.later_flags.is_some()) }
 }
 
 /// Returns true if the server reads the place of an owned directive, however else its start has changed.
@@ -93,19 +80,14 @@ fn is_place_still_read(entry: &Entry, server: &Container) -> bool {
 }
 
 /// Writes an adoption's maxmemory for each server whose configuration is unread.
-pub(super) fn write_adoption_if_config_unreadable(
-    policies: &Policies,
-    prior: &BeforeRollout,
-    rollout: &mut Rollout,
-    surroundings: Surroundings,
-) {
-    let Some(measurement) = read_enforced_adoption(policies, prior.policy, &rollout.object) else { return };
-    let (Some(_), Some(workload)) = (prior.stored_workload, surroundings.read_draft(&rollout.object)) else { return };
+pub(super) fn write_adoption_if_config_unreadable(context: &RolloutContext, rollout: &mut Rollout) {
+    let Some(measurement) = read_enforced_adoption(context.policies, context.policy, &rollout.object) else { return };
+    let (Some(_), Some(workload)) = (context.stored_workload, context.read_model(rollout)) else { return };
     for server in workload.servers().filter(|server| server.find_unread_source_of_maxmemory().is_some()) {
         let key = Key::directive(&server.name, MAXMEMORY);
         let limit = server.memory.most_bytes().or(measurement.limits.get(&server.name).copied());
-        let adopted = measurement.maxmemory_for_next_pod(&server.name, limit, prior.policy.derivation.ratio);
-        let choice = choose_if_unread(prior, rollout, &workload, server, adopted);
+        let adopted = measurement.maxmemory_for_next_pod(&server.name, limit, context.policy.derivation.ratio);
+        let choice = choose(&ServerFacts { adopted, ..context.read_facts(unread(server), rollout, &workload, server) });
         if choice.reasons == [Reason::OwnerHadOne] {
             // The next Pods must not get the adopted value either.
             rollout.waiting.entries.entry(key).or_insert_with(Entry::awaited);
@@ -113,22 +95,19 @@ pub(super) fn write_adoption_if_config_unreadable(
             && server.has_place_beside_unread_maxmemory()
         {
             let derived = limit.map(|limit| Derived { limit: size::format_quantity(limit), by: KEPT.to_owned() });
-            add_directive(rollout, &workload, &key, &size::format_redis_size(bytes), derived.as_ref());
+            let value = size::format_redis_size(bytes);
+            add_directive(rollout, &workload.with_deliveries_if_unread(), &key, &value, derived.as_ref());
         }
     }
 }
 
 /// Restores the owned limit and request of each container that keeps its bound, or may be no server, while its maxmemory
 /// is unknown.
-pub(super) fn restore_limits_if_maxmemory_unknown(
-    prior: &BeforeRollout,
-    rollout: &mut Rollout,
-    surroundings: Surroundings,
-) {
+pub(super) fn restore_limits_if_maxmemory_unknown(context: &RolloutContext, rollout: &mut Rollout) {
     if !rollout.carried.entries.keys().any(|key| key.path == ownership::MEMORY_LIMIT_PATH) {
         return;
     }
-    let Some(workload) = surroundings.read_draft(&rollout.object) else { return };
+    let Some(workload) = context.read_model(rollout) else { return };
     let mut unknown = Vec::new();
     for container in &workload.containers {
         let is_bounded = rollout.mark.entries.contains_key(&Key::directive(&container.name, MAXMEMORY));
@@ -141,7 +120,7 @@ pub(super) fn restore_limits_if_maxmemory_unknown(
         key.is_request_or_limit()
             && (unknown.contains(&&key.container) || (key.is_of_pod() && !unknown.is_empty()))
             && !entry.is_limit_from_limit_range()
-            && !prior.ran_without(key)
+            && !context.ran_without(key)
     };
     let mut amounts = rollout.carried.clone();
     amounts.entries.retain(|key, entry| is_kept(key, entry));
@@ -150,10 +129,4 @@ pub(super) fn restore_limits_if_maxmemory_unknown(
         rollout.restore_owned_fields(None, &|_| None);
         rollout.carried = carried;
     }
-}
-
-fn add_directive(rollout: &mut Rollout, workload: &Workload, key: &Key, value: &str, derived: Option<&Derived>) {
-    let workload = workload.with_deliveries_if_unread();
-    // The validating webhook reports a maxmemory that could not be written.
-    let _ = patch::add_and_record_directive((&mut rollout.object, &mut rollout.mark), &workload, key, value, derived);
 }
