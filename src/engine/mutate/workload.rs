@@ -5,9 +5,7 @@ use std::sync::Arc;
 use json_patch::PatchOperation;
 
 use super::patched::Mutation;
-use super::resubmitted::{
-    ClaimInterpretation, decide_if_values_are_plimsolls_or_users, without_values_new_in_received_mark,
-};
+use super::resubmitted::{are_claimed_values_plimsolls, without_values_new_in_received_mark};
 use super::template::patch_pod_template;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::Scope;
@@ -52,10 +50,8 @@ fn answer_reinvocation(policies: &Policies, review: &Review) -> Option<Vec<Patch
     if let Some(mutation) = compute_workload_mutation(policies, &first_review, update) {
         json_patch::patch(&mut repatched, &mutation.to_json_patch(&first_request.object)).ok()?;
     }
-    match decide_if_values_are_plimsolls_or_users(review, &without_claimed.keys, &repatched) {
-        ClaimInterpretation::WithoutClaimedValues => Some(patch::diff(&review.request.object, &repatched)),
-        ClaimInterpretation::AsReceived => None,
-    }
+    are_claimed_values_plimsolls(review, &without_claimed.keys, &repatched)
+        .then(|| patch::diff(&review.request.object, &repatched))
 }
 
 /// Computes the changes to a workload or an operator's resource; `None` if the fixes do not converge.
