@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use serde_json::Value;
 
 use super::findings::evaluate::Scope;
 use super::request::kind::RequestKind;
 use super::request::options::{CachedReads, PriorSource, ReviewOptions};
 use super::request::review::Review;
-use super::request::sender::Client;
 use super::validate::unbounded::warn_of_unbounded_servers;
 use super::verdict::{Hook, Judged, Request, Verdict};
 use super::{message, planned};
@@ -18,7 +16,6 @@ use crate::patch::ownership::{MarkContent, MarkedObject, ParsedMark, mark_text};
 use crate::patch::resource::{copies_mark_to_pod_templates, exclude_mark_from_pod_templates};
 use crate::patch::{self, MARK_ANNOTATION, plan};
 use crate::policy::Policies;
-use crate::workload::Surroundings;
 
 /// Decides a review. Every patch of a workload that has a mark passes through this function, which adds the receipt.
 pub(super) fn decide_review_and_add_receipt(
@@ -32,14 +29,17 @@ pub(super) fn decide_review_and_add_receipt(
     let ran_redis = !review.old.is_empty() || review.has_owned_values();
     let needs_receipt = review.kind == RequestKind::Workload && !review.is_simulation() && ran_redis;
     let runs_redis = !review.new.is_empty();
-    let operator = review.operator;
+    let Review { request, surroundings, kind, operator, now, is_dry_run, client, .. } = review;
     let stored = review.prior.object.clone().zip(review.prior_mark.clone());
-    let validation = (review.kind == RequestKind::Workload).then(|| UpcomingValidation::for_mutation(&review));
     let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);
-    if let Some(validation) = validation
+    if kind == RequestKind::Workload
         && !verdict.warnings.is_empty()
+        && let Some(patched) = apply_patch(object_as_sent, &verdict)
     {
-        validation.adjust_warnings(policies, object_as_sent, &mut verdict);
+        let request = Request { object: plan::expand_plan_if_present(&patched), ..request.clone() };
+        let options = ReviewOptions { scope: Scope::Denying, now, is_dry_run, client, prior: PriorSource::Inventory };
+        let validation = Review::read(Hook::Validate, &request, surroundings, options, CachedReads::default());
+        fit_warnings_to_validation(policies, &validation, &mut verdict.warnings);
     }
     if verdict.fixed.is_empty() || !runs_redis {
         message::prefix_with_plimsoll_name(&mut verdict.warnings); // Otherwise the list of fixes already names Plimsoll.
@@ -48,10 +48,7 @@ pub(super) fn decide_review_and_add_receipt(
     if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict;
     }
-    let mut object = Arc::clone(object_as_sent);
-    if json_patch::patch(Arc::make_mut(&mut object), &verdict.patch).is_err() {
-        return verdict;
-    }
+    let Some(mut object) = apply_patch(object_as_sent, &verdict) else { return verdict };
     write_receipt(stored, &mut object, runs_redis);
     if let Some(operator) = operator
         && !copies_mark_to_pod_templates(operator, stored.object)
@@ -90,43 +87,20 @@ fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: boo
     }
 }
 
-/// The inputs for predicting the validating webhook's answer during a mutation.
-struct UpcomingValidation<'a> {
-    request: &'a Request,
-    surroundings: Surroundings<'a>,
-    now: Option<Timestamp>,
-    is_dry_run: bool,
-    client: Client,
+fn apply_patch(object: &Value, mutation: &Verdict) -> Option<Arc<Value>> {
+    let mut patched = object.clone();
+    json_patch::patch(&mut patched, &mutation.patch).ok()?;
+    Some(Arc::new(patched))
 }
 
-impl<'a> UpcomingValidation<'a> {
-    fn for_mutation(mutation: &Review<'a>) -> Self {
-        let Review { request, surroundings, now, is_dry_run, client, .. } = *mutation;
-        Self { request, surroundings, now, is_dry_run, client }
-    }
-
-    /// Fits the warnings of `mutation` to the answer that `sent` will get once it is patched.
-    fn adjust_warnings(&self, policies: &Policies, sent: &Value, mutation: &mut Verdict) {
-        let mut patched = sent.clone();
-        if json_patch::patch(&mut patched, &mutation.patch).is_err() {
-            return;
-        }
-        let request = Request { object: plan::expand_plan_if_present(&Arc::new(patched)), ..self.request.clone() };
-        let options = ReviewOptions {
-            scope: Scope::Denying,
-            now: self.now,
-            is_dry_run: self.is_dry_run,
-            client: self.client,
-            prior: PriorSource::Inventory,
-        };
-        let review = Review::read(Hook::Validate, &request, self.surroundings, options, CachedReads::default());
-        let judged = review.list_validated_findings(policies);
-        if judged.iter().any(Judged::is_denied) {
-            mutation.warnings.clear(); // A denied object is not stored, so nothing was changed.
-        } else {
-            // This must be the first warning. The API server drops the validation's copy of it.
-            mutation.warnings.splice(..0, warn_of_unbounded_servers(policies, &review, &judged));
-        }
+/// Fits the warnings of a mutation to the answer that the patched object will get.
+fn fit_warnings_to_validation(policies: &Policies, validation: &Review, warnings: &mut Vec<String>) {
+    let judged = validation.list_validated_findings(policies);
+    if judged.iter().any(Judged::is_denied) {
+        warnings.clear(); // A denied object is not stored, so nothing was changed.
+    } else {
+        // This must be the first warning. The API server drops the validation's copy of it.
+        warnings.splice(..0, warn_of_unbounded_servers(policies, validation, &judged));
     }
 }
 
