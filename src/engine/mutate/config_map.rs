@@ -21,18 +21,19 @@ use crate::engine::verdict::{Operation, Verdict};
 use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
-use crate::rules::maxmemory::size;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
-    Context, Derived, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OutputBufferClass, OwnedValues, Scene,
+    Context, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OutputBufferClass, OwnedValues, Scene,
 };
 use crate::workload::{Container, ExternalSetting, Workload};
 
-/// The name of the Redis directive that this module writes into the ConfigMap.
-const MAXMEMORY: &str = "maxmemory";
-
-/// The configuration lines that Plimsoll owned in the ConfigMap before the request.
-struct OwnedLines {
-    lines: Vec<Line>,
+/// A request for a ConfigMap that has owned lines, or may get them.
+struct ConfigMapRequest<'a> {
+    policies: &'a Policies,
+    policy: &'a Policy,
+    review: &'a Review<'a>,
+    /// The lines that Plimsoll owned before the request.
+    owned: &'a [Line],
     /// True if the lines keep their values instead of being derived again: in `warn` and `observe` mode, and when
     /// waiting lines are restored. The reason is that a rollback applies the ConfigMap while the workload still has the
     /// newer memory limit.
@@ -47,19 +48,15 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     let stored = request.old.as_deref().unwrap_or(&request.object);
     let present = patch::lines(stored);
     let is_created = request.operation == Operation::Create;
-    let are_kept = !is_enforced || present.is_empty();
-    let owned_lines = OwnedLines {
-        lines: if is_created { present } else { patch::list_lines_in_mark(stored) },
-        should_keep_values: are_kept,
-    };
-    if owned_lines.lines.is_empty()
-        && !(is_enforced && is_created && policy.fix_adds_directive_to_config_map(MAXMEMORY))
-    {
+    let should_keep_values = !is_enforced || present.is_empty();
+    let owned = if is_created { present } else { patch::list_lines_in_mark(stored) };
+    if owned.is_empty() && !(is_enforced && is_created && policy.fix_adds_directive_to_config_map(MAXMEMORY)) {
         return Verdict::default();
     }
     let mut object = (*request.object).clone();
     patch::take_out_lines(&mut object);
-    let new_lines = compute_lines_to_append(policies, policy, review, &owned_lines, &object);
+    let config_map = ConfigMapRequest { policies, policy, review, owned: &owned, should_keep_values };
+    let new_lines = choose_lines(&config_map, &object).unwrap_or_default();
     if new_lines.is_empty() {
         patch::keep_lines(&mut object, stored);
     }
@@ -71,8 +68,7 @@ pub(crate) fn patch_config_map(policies: &Policies, review: &Review) -> Verdict 
     if !is_created && patch::lines(&object).is_empty() {
         Mark::of(stored).write(&mut object); // The entries wait until the user removes their own maxmemory.
     }
-    let warnings =
-        if owned_lines.lines.is_empty() { warn_of_side_effects_of_new_lines(review, &new_lines) } else { Vec::new() };
+    let warnings = if owned.is_empty() { warn_of_side_effects_of_new_lines(review, &new_lines) } else { Vec::new() };
     Verdict { patch: patch::diff(&request.object, &object), warnings, ..Verdict::default() }
 }
 
@@ -107,57 +103,46 @@ pub(crate) fn choose_config_map_policy<'a>(policies: &'a Policies, review: &Revi
     }
 }
 
-/// Returns the lines to append to the ConfigMap `config_map`, based on the only workload that reads it. `config_map` must
-/// contain no owned lines.
-fn compute_lines_to_append(
-    policies: &Policies,
-    policy: &Policy,
-    review: &Review,
-    owned_lines: &OwnedLines,
-    config_map: &Value,
-) -> Vec<Line> {
-    let Some((maxmemory, workload)) = choose_maxmemory_line(policies, policy, review, owned_lines, config_map) else {
-        return Vec::new();
-    };
-    let previous_lines = &owned_lines.lines;
-    let mut extra_lines = list_lines_added_with_maxmemory(policies, review, &workload, &maxmemory);
-    if owned_lines.should_keep_values && !previous_lines.is_empty() {
-        extra_lines.clone_from(previous_lines);
-        extra_lines.retain(|line| line.name != MAXMEMORY && is_directive_unset_in_all_servers(&workload, &line.name));
+/// Returns the lines to append to `config_map`, which must contain no owned lines; `None` if it must get none.
+fn choose_lines(request: &ConfigMapRequest, config_map: &Value) -> Option<Vec<Line>> {
+    let ConfigMapRequest { review, owned, .. } = *request;
+    let [RelatedWorkload { object, .. }] = review.related.as_slice() else { return None };
+    if review.has_unread_related || (owned.is_empty() && has_ready_pod(object)) {
+        return None;
     }
-    let mut lines = vec![maxmemory];
-    for line in extra_lines {
-        // An update adds no new directive, so that data that was never evicted does not get an eviction policy.
-        if previous_lines.is_empty() || previous_lines.iter().any(|previous| previous.name == line.name) {
-            lines.push(line);
-        }
+    let without_lines = Layered::with(review.surroundings.inventory, Arc::new(config_map.clone()));
+    let workload = review.surroundings.with(&without_lines).read_workload(object)?;
+    let reader = RelatedWorkload { workload, object: Arc::clone(object) };
+    let maxmemory = choose_maxmemory_line(request, &reader, &ObjectRef::of(config_map))?;
+    let mut lines = list_lines_added_with_maxmemory(request, &reader, &maxmemory);
+    if request.should_keep_values && !owned.is_empty() {
+        let config = reader.workload.servers().next()?.config.as_ref()?;
+        lines = owned.to_vec();
+        lines.retain(|line| line.name != MAXMEMORY && config.directive(&line.name).is_unset());
     }
-    lines
-}
-
-fn is_directive_unset_in_all_servers(workload: &Workload, directive: &str) -> bool {
-    let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
-    configs.all(|config| config.directive(directive).is_unset())
+    // An update adds no new directive, so that data that was never evicted does not get an eviction policy.
+    lines.retain(|line| owned.is_empty() || owned.iter().any(|previous| previous.name == line.name));
+    lines.insert(0, maxmemory);
+    Some(lines)
 }
 
 /// Returns the lines of the other directives that the policy adds to a server together with `maxmemory`.
 fn list_lines_added_with_maxmemory(
-    policies: &Policies,
-    review: &Review,
-    workload: &Workload,
+    request: &ConfigMapRequest,
+    reader: &RelatedWorkload,
     maxmemory: &Line,
 ) -> Vec<Line> {
-    let Some(related) = review.related.first() else { return Vec::new() };
-    let policy = Some(choose_config_map_policy(policies, review));
-    let assessor = Assessor { policy, scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
-    let mut with_maxmemory = workload.clone();
-    for server in workload.servers() {
+    let ConfigMapRequest { policies, policy, review, .. } = *request;
+    let assessor =
+        Assessor { policy: Some(policy), scope: Scope::Builtin, ..Assessor::new(policies, review.surroundings) };
+    let mut with_maxmemory = Workload::clone(&reader.workload);
+    for server in reader.workload.servers() {
         let (container, value) = (server.name.clone(), Some(maxmemory.value.clone()));
         with_maxmemory.assume(&ExternalSetting { container, name: MAXMEMORY.to_owned(), value });
     }
     let mut lines = Vec::new();
-    for assessment in assessor.assess_workload(&related.object, &Arc::new(with_maxmemory)) {
-        if assessment.directive_that_makes_finding_relevant() != Some(size::MAXMEMORY)
+    for assessment in assessor.assess_workload(&reader.object, &Arc::new(with_maxmemory)) {
+        if assessment.directive_that_makes_finding_relevant() != Some(MAXMEMORY)
             || !assessment.is_policy_action_mutate()
         {
             continue;
@@ -174,54 +159,37 @@ fn list_lines_added_with_maxmemory(
     lines
 }
 
-/// Returns the maxmemory line to write and the workload that reads it; `None` if the ConfigMap must not get that line.
-fn choose_maxmemory_line(
-    policies: &Policies,
-    policy: &Policy,
-    review: &Review,
-    owned_lines: &OwnedLines,
-    config_map: &Value,
-) -> Option<(Line, Arc<Workload>)> {
-    let lines = &owned_lines.lines;
-    let [RelatedWorkload { object: reader, .. }] = review.related.as_slice() else { return None };
-    if review.has_unread_related || (lines.is_empty() && has_ready_pod(reader)) {
-        return None;
-    }
-    let without_lines = Layered::with(review.surroundings.inventory, Arc::new(config_map.clone()));
-    let workload = review
-        .surroundings
-        .with(&without_lines)
-        .read_workload(reader)
-        .filter(|workload| workload.operator.is_none())?;
+/// Returns `None` if the ConfigMap must not get a maxmemory.
+fn choose_maxmemory_line(request: &ConfigMapRequest, reader: &RelatedWorkload, config_map: &ObjectRef) -> Option<Line> {
+    let ConfigMapRequest { policies, policy, review, owned: lines, should_keep_values } = *request;
+    let workload = &*reader.workload;
     let servers: Vec<&Container> = workload.servers().collect();
     let [server] = *servers.as_slice() else { return None };
-    let key = find_key_to_append_maxmemory_to(server, &ObjectRef::of(config_map))?;
-    let previous_line = lines.iter().find(|line| line.key == key && line.name == size::MAXMEMORY);
-    if previous_line.is_none() && !lines.is_empty() {
+    let key = find_key_to_append_maxmemory_to(server, config_map)?;
+    let previous_line = lines.iter().find(|line| line.key == key && line.name == MAXMEMORY);
+    if workload.operator.is_some() || (previous_line.is_none() && !lines.is_empty()) {
         return None;
     }
     let owned: OwnedValues = previous_line.iter().map(|line| line.owned_by(&server.name)).collect();
     let context = Context::new(Door::Admission, Lifecycle::Creating, policy.derivation).owned(owned);
-    let occasion = Occasion::ConfigMap { keeps: owned_lines.should_keep_values };
-    let mut facts = ServerFacts::new(occasion, policy.derivation, &workload, server);
-    facts.derived = facts.limit.and_then(|limit| context.maxmemory_for(&workload, server, limit));
+    let occasion = Occasion::ConfigMap { keeps: should_keep_values };
+    let mut facts = ServerFacts::new(occasion, policy.derivation, workload, server);
+    facts.derived = facts.limit.and_then(|limit| context.maxmemory_for(workload, server, limit));
     if let Some(line) = previous_line {
         let bytes = size::parse_redis_size(&line.value).unwrap_or(0);
         facts.past.marked = Some(Earlier { bytes, limit: None, formula: None });
     } else {
-        let scene = Scene::new(&context, &workload, reader, review.surroundings.inventory);
+        let scene = Scene::new(&context, workload, &reader.object, review.surroundings.inventory);
         let evicting =
             find_purpose(policies, policy, &scene).filter(|purpose| would_maxmemory_start_eviction(purpose, server));
         facts.vetoes.would_evict = evicting.map(|purpose| purpose.value);
     }
     let chosen = choose(&facts).into_written()?;
-    let line = if chosen.source == Source::Owned {
-        previous_line?.clone()
-    } else {
-        let value = size::format_redis_size(chosen.bytes);
-        Line { key, name: MAXMEMORY.to_owned(), value, derived: chosen.origin(server) }
-    };
-    Some((line, workload))
+    if chosen.source == Source::Owned {
+        return previous_line.cloned();
+    }
+    let value = size::format_redis_size(chosen.bytes);
+    Some(Line { key, name: MAXMEMORY.to_owned(), value, derived: chosen.origin(server) })
 }
 
 /// Returns true if a stored workload has a ready Pod, which may contain data.
