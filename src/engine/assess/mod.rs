@@ -16,7 +16,6 @@ use serde_json::Value;
 
 use self::assessment::Assessment;
 use self::assessor::Assessor;
-use self::next_findings::remark_on_findings_advice_would_cause;
 use self::purpose::{adapt_costs_to_purpose, drop_findings_waived_by_purpose, drop_inapplicable_cache_only_findings};
 use super::findings::evaluate::{Scope, evaluate_rules, new_unknown_fact_violation};
 use super::resource::{ComponentModel, Resource};
@@ -48,7 +47,13 @@ impl<'p> Assessor<'p, '_> {
         // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
         match resource.components {
             [ComponentModel { model, expanded: None }] => {
-                self.apply_capacity_and_delivery_restrictions(&mut assessments, resource.object, model);
+                self.withhold_fixes_over_namespace_capacity(&mut assessments, resource.object, model);
+                for assessment in &mut assessments {
+                    // Other scopes keep the edits, because `plimsoll fix` may still write them into a ConfigMap.
+                    if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {
+                        assessment.violation.make_fix_manual();
+                    }
+                }
             }
             _ => self.map_fixes_to_resource_fields(&mut assessments, resource),
         }
@@ -142,23 +147,6 @@ impl<'p> Assessor<'p, '_> {
         assessments
     }
 
-    /// Checks the fixes of a plain workload against the namespace's capacity, and turns fixes with a forbidden delivery
-    /// into advice.
-    fn apply_capacity_and_delivery_restrictions(
-        &self,
-        assessments: &mut [Assessment],
-        object: &Value,
-        model: &Workload,
-    ) {
-        self.withhold_fixes_over_namespace_capacity(assessments, object, model);
-        for assessment in assessments {
-            // Other scopes keep the edits, because `plimsoll fix` may still write the directive into a ConfigMap.
-            if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {
-                assessment.violation.make_fix_manual();
-            }
-        }
-    }
-
     /// Adds to each piece of advice the precautions to take first, and the new findings that following the advice would
     /// cause.
     fn add_precautions_and_follow_up_remarks(
@@ -187,25 +175,7 @@ impl<'p> Assessor<'p, '_> {
                 add_rollout_risk_to_advice_about_pods(assessments, &component_model.model);
             }
         }
-        let run_rules = |resource: &Value, component_model: &ComponentModel| {
-            let purpose = self.find_component_purpose(assessed.policy, context, resource, component_model);
-            let changed = AssessedComponent {
-                resource,
-                component: component_model,
-                policy: assessed.policy,
-                context: context.clone(),
-                purpose,
-            };
-            Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed)
-        };
-        remark_on_findings_advice_would_cause(
-            assessments,
-            self.policies.shown_advice,
-            resource,
-            component_model,
-            self.surroundings,
-            run_rules,
-        );
+        self.remark_on_findings_advice_would_cause(assessments, assessed);
     }
 }
 

@@ -6,12 +6,15 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::AssessedComponent;
 use super::assessment::Assessment;
+use super::assessor::Assessor;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::resource::ComponentModel;
 use crate::patch::suggested::apply_edit;
 use crate::policy::{Action, ShownAdvice};
 use crate::rules::{
-    self, AdviceOption, Edit, RuleId, Severity, SuggestionTarget, Violation, ViolationRemark, is_made_worse,
+    self, AdviceOption, Edit, Severity, SuggestionTarget, Violation, ViolationRemark, is_made_worse,
     rule_id_if_master_outgrows_replicas,
 };
 use crate::workload::Surroundings;
@@ -20,62 +23,49 @@ use crate::workload::Surroundings;
 const SETTINGS_WITHOUT_EFFECT_ON_OTHER_RULES: [&str; 5] =
     ["/requests/", "/affinity/", "Probe", "client-output-buffer-limit", "/spec/strategy"];
 
-/// Adds remarks to each shown finding. They name the rules that would newly report, or report something worse, if the
-/// user followed its advice. `run_rules` returns the findings on a changed resource and its component.
-pub(super) fn remark_on_findings_advice_would_cause<'p>(
-    assessments: &mut [Assessment],
-    shown: ShownAdvice,
-    resource: &Value,
-    component_model: &ComponentModel,
-    surroundings: Surroundings,
-    run_rules: impl Fn(&Value, &ComponentModel) -> Vec<Assessment<'p>>,
-) {
-    for index in 0..assessments.len() {
-        let assessment = &assessments[index];
-        if !is_advice_shown(&assessment.violation, shown) {
-            continue;
-        }
-        let mut new_rules: BTreeSet<RuleId> = BTreeSet::new();
-        let mut worsened_rules: BTreeSet<RuleId> = BTreeSet::new();
-        for edits in list_edits_affecting_other_rules(
-            &assessment.violation,
-            component_model.object(resource),
-            component_model,
-            surroundings,
-        ) {
-            new_rules.extend(rule_id_if_master_outgrows_replicas(
-                &component_model.model,
-                assessment.has_replicas_in_other_workload,
-                &edits,
-            ));
-            let Some((object, changed)) =
-                apply_edits_to_copy(&edits, component_model.object(resource), component_model, surroundings)
-            else {
+impl<'p> Assessor<'p, '_> {
+    /// Adds remarks to each shown finding. They name the rules that would newly report, or report something worse, if
+    /// the user followed its advice.
+    pub(super) fn remark_on_findings_advice_would_cause(
+        &self,
+        assessments: &mut [Assessment],
+        assessed: &AssessedComponent<'p, '_>,
+    ) {
+        let AssessedComponent { resource, component: old, policy, .. } = *assessed;
+        for index in 0..assessments.len() {
+            let Assessment { violation, has_replicas_in_other_workload: has_replicas, .. } = &assessments[index];
+            if !is_advice_shown(violation, self.policies.shown_advice) {
                 continue;
-            };
-            let resource = if component_model.component().is_some() { resource } else { &object };
-            for next in
-                run_rules(resource, &changed).iter().filter(|next| is_enabled_with_medium_or_high_severity(next))
-            {
-                let next = &next.violation;
-                let known: Vec<&Assessment> = assessments
-                    .iter()
-                    .filter(|known| is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(next))
-                    .collect();
-                let (old, new) = (&component_model.model, &changed.model);
-                if known.is_empty() {
-                    new_rules.insert(next.rule.clone());
-                } else if known.iter().all(|known| is_made_worse(&known.violation, next, old, new)) {
-                    worsened_rules.insert(next.rule.clone());
+            }
+            let (mut new_rules, mut worsened_rules) = (BTreeSet::new(), BTreeSet::new());
+            for edits in list_edits_affecting_other_rules(violation, assessed, self.surroundings) {
+                new_rules.extend(rule_id_if_master_outgrows_replicas(&old.model, *has_replicas, &edits));
+                let Some((object, new)) = apply_edits_to_copy(&edits, assessed, self.surroundings) else { continue };
+                let resource = if old.component().is_some() { resource } else { &*object };
+                let context = assessed.context.clone();
+                let purpose = self.find_component_purpose(policy, &context, resource, &new);
+                let changed = AssessedComponent { resource, component: &new, policy, context, purpose };
+                let found = Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed);
+                for next in found.iter().filter(|next| is_enabled_with_medium_or_high_severity(next)) {
+                    let next = &next.violation;
+                    let known: Vec<&Assessment> = assessments
+                        .iter()
+                        .filter(|known| is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(next))
+                        .collect();
+                    if known.is_empty() {
+                        new_rules.insert(next.rule.clone());
+                    } else if known.iter().all(|known| is_made_worse(&known.violation, next, &old.model, &new.model)) {
+                        worsened_rules.insert(next.rule.clone());
+                    }
                 }
             }
-        }
-        let remarks = &mut assessments[index].violation.remarks;
-        if !new_rules.is_empty() {
-            remarks.push(ViolationRemark::FollowUpRules(new_rules.into_iter().collect()));
-        }
-        if !worsened_rules.is_empty() {
-            remarks.push(ViolationRemark::WorsenedRules(worsened_rules.into_iter().collect()));
+            let remarks = &mut assessments[index].violation.remarks;
+            if !new_rules.is_empty() {
+                remarks.push(ViolationRemark::FollowUpRules(new_rules.into_iter().collect()));
+            }
+            if !worsened_rules.is_empty() {
+                remarks.push(ViolationRemark::WorsenedRules(worsened_rules.into_iter().collect()));
+            }
         }
     }
 }
@@ -92,10 +82,10 @@ fn is_enabled_with_medium_or_high_severity(Assessment { violation, policy, .. }:
 /// Lists the edits of each alternative fix that may affect other rules.
 fn list_edits_affecting_other_rules(
     violation: &Violation,
-    object: &Value,
-    component_model: &ComponentModel,
+    assessed: &AssessedComponent,
     surroundings: Surroundings,
 ) -> Vec<Vec<Edit>> {
+    let (model, object) = (&assessed.component.model, assessed.component.object(assessed.resource));
     let mut alternatives = Vec::new();
     // A fix that adds a directive leads to no new finding: the other rules already calculate with its value.
     let adds_directive = rules::entry(&violation.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
@@ -103,7 +93,7 @@ fn list_edits_affecting_other_rules(
         alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
     }
     if let Some(recipient) =
-        SuggestionTarget::new(&component_model.model, object, surroundings.inventory, violation.container.as_deref())
+        SuggestionTarget::new(model, object, surroundings.inventory, violation.container.as_deref())
     {
         let suggestions = violation.options().iter().filter_map(AdviceOption::as_suggestion);
         alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits_for_steps(&suggestion.steps)));
@@ -128,11 +118,11 @@ fn affects_no_other_rule(edit: &Edit) -> bool {
 /// Applies `edits` to a copy of a component's object, and returns the copy with its new model.
 fn apply_edits_to_copy(
     edits: &[Edit],
-    object: &Value,
-    component_model: &ComponentModel,
+    assessed: &AssessedComponent,
     surroundings: Surroundings,
 ) -> Option<(Arc<Value>, ComponentModel)> {
-    let mut object = object.clone();
+    let component_model = assessed.component;
+    let mut object = component_model.object(assessed.resource).clone();
     for edit in edits {
         apply_edit(&mut object, &component_model.model, edit)?;
     }
