@@ -7,7 +7,9 @@ use super::adopted::AdoptedServer;
 use super::assessment::Assessment;
 use super::assessor::Assessor;
 use super::measured::find_maxmemory_in_fix;
-use super::purpose::may_drop_data_of_misspelt_purpose;
+use super::purpose::{
+    may_drop_data_of_misspelt_purpose, sets_maxmemory_or_first_limit, would_maxmemory_start_eviction,
+};
 use super::withhold_reason::WithholdReason;
 use crate::engine::bound::{Bound, Earlier, Occasion, Past, Reason, Risks, ServerFacts, Vetoes, choose};
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
@@ -22,7 +24,7 @@ use crate::purpose::Purpose;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{
     Context, Derived, DirectiveValue, Door, Edit, Existing, Fix, FixSideEffect, SettingGroup, ViolationRemark,
-    setting_group_of_rule,
+    find_evicting_maxmemory_policy, setting_group_of_rule,
 };
 use crate::workload::Container;
 
@@ -111,15 +113,29 @@ impl Assessor<'_, '_> {
             let path = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH));
             path.is_some_and(|path| revision.ran_without_setting(&Key::directive(&assessment.violation.subject, path)))
         });
-        let purpose = assessed.purpose.as_ref();
-        let evicting = purpose.filter(|purpose| {
-            self.would_fix_start_eviction(assessment, &assessed.context, assessed.component, purpose)
-        });
         Vetoes {
             is_opted_out: self.is_opted_out_of_fix(assessment, assessed),
             rollback_ran_without: ran_without,
-            would_evict: evicting.map(|purpose| purpose.value),
+            would_evict: self.find_purpose_that_fix_would_make_evict(assessment, assessed),
         }
+    }
+
+    /// A first maxmemory may make a queue or store evict keys. That also holds for the server's first memory limit,
+    /// because a server with a limit but no maxmemory gets OOM-killed.
+    fn find_purpose_that_fix_would_make_evict(
+        &self,
+        assessment: &Assessment,
+        assessed: &AssessedComponent,
+    ) -> Option<Purpose> {
+        let (context, name) = (&assessed.context, &assessment.violation.subject);
+        let purpose = assessed.purpose.as_ref()?;
+        let server = assessed.component.model.servers().find(|server| server.name == *name)?;
+        let stored = context.old.and_then(|old| old.servers().find(|old| old.name == *name));
+        let prior = stored.or_else(|| self.history.find_container_before_deletion(assessed.component, name));
+        let had_one = context.owned.contains(name, MAXMEMORY) || prior.and_then(Earlier::from_server).is_some();
+        let is_bounded = assessment.missing_directive() == Some(MAXMEMORY)
+            || assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server));
+        (is_bounded && !had_one && would_maxmemory_start_eviction(purpose, server)).then_some(purpose.value)
     }
 
     /// An opt-out doesn't count if the policy would then deny the workload.
@@ -173,7 +189,18 @@ impl Assessor<'_, '_> {
         }
         match (reason, &assessed.purpose) {
             (Reason::OptedOut, _) => assessment.add_withhold_reason(WithholdReason::OptedOut),
-            (Reason::WouldEvict(_), Some(purpose)) => self.advise_noeviction(assessment, assessed.component, purpose),
+            (Reason::WouldEvict(_), Some(purpose)) => {
+                if assessment.is_fix_allowed_by_policy(self.policies) {
+                    assessment.violation.purpose_source = Some(purpose.source);
+                }
+                let server =
+                    assessed.component.model.servers().find(|server| server.name == assessment.violation.subject);
+                let eviction = server.and_then(find_evicting_maxmemory_policy);
+                if !eviction.is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value)) {
+                    let advice = "first set `maxmemory-policy noeviction`".to_owned();
+                    assessment.violation.remarks.push(ViolationRemark::Caveat(advice));
+                }
+            }
             _ => {}
         }
         if let Some(why) = reason.describe(&assessed.component.model.object.namespace) {

@@ -11,12 +11,9 @@ use crate::policy::Policy;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
-    self, Context, Edit, FixSideEffect, MAXMEMORY_POLICY, Scene, ViolationRemark, find_evicting_maxmemory_policy,
-    has_dormant_eviction_policy,
+    self, Context, Edit, FixSideEffect, MAXMEMORY_POLICY, Scene, ViolationRemark, has_dormant_eviction_policy,
 };
 use crate::workload::Container;
-
-const SET_NOEVICTION_ADVICE: &str = "first set `maxmemory-policy noeviction`";
 
 impl Assessor<'_, '_> {
     /// Finds the purpose of a component.
@@ -32,61 +29,14 @@ impl Assessor<'_, '_> {
             .and_then(|updated| Some((updated.object, find_component(updated.components, component_model.name())?)));
         let (resource, component_model) = updated.unwrap_or((resource, component_model));
         let inventory = self.surroundings.inventory;
-        match component_model.component() {
-            None => {
-                find_purpose(self.policies, policy, &Scene::new(context, &component_model.model, resource, inventory))
-            }
-            Some(component) => {
-                let inventory = component.inventory_with_generated_objects(inventory);
-                find_purpose(
-                    self.policies,
-                    policy,
-                    &Scene::new(context, &component_model.model, &component.object, &inventory),
-                )
-            }
-        }
-    }
-
-    /// Returns true if a first maxmemory would make a queue or store evict keys. That also holds for the server's first
-    /// memory limit, because a server with a limit but no maxmemory gets OOM-killed.
-    pub(super) fn would_fix_start_eviction(
-        &self,
-        assessment: &Assessment,
-        context: &Context,
-        component: &ComponentModel,
-        purpose: &KnownPurpose,
-    ) -> bool {
-        let server = component.model.servers().find(|server| server.name == assessment.violation.subject);
-        server.is_some_and(|server| {
-            would_maxmemory_start_eviction(purpose, server)
-                && (assessment.missing_directive() == Some(MAXMEMORY)
-                    || assessment.fix_edits().iter().any(|edit| sets_maxmemory_or_first_limit(edit, context, server)))
-                && !self.has_prior_or_owned_maxmemory(context, component, server)
-        })
-    }
-
-    /// Says what lifts the veto on a fix that would start eviction, and notes that the finding rests on the purpose.
-    pub(super) fn advise_noeviction(
-        &self,
-        assessment: &mut Assessment,
-        component: &ComponentModel,
-        purpose: &KnownPurpose,
-    ) {
-        if assessment.is_fix_allowed_by_policy(self.policies) {
-            assessment.violation.purpose_source = Some(purpose.source);
-        }
-        let server = component.model.servers().find(|server| server.name == assessment.violation.subject);
-        let eviction = server.and_then(find_evicting_maxmemory_policy);
-        if !eviction.is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value)) {
-            assessment.violation.remarks.push(ViolationRemark::Caveat(SET_NOEVICTION_ADVICE.to_owned()));
-        }
-    }
-
-    fn has_prior_or_owned_maxmemory(&self, context: &Context, component: &ComponentModel, server: &Container) -> bool {
-        let stored = context.old.and_then(|old| old.servers().find(|old| old.name == server.name));
-        let prior_server = stored.or_else(|| self.history.find_container_before_deletion(component, &server.name));
-        let maxmemory = prior_server.and_then(|prior_server| prior_server.config.as_ref()?.maxmemory.value());
-        context.owned.contains(&server.name, MAXMEMORY) || maxmemory.is_some_and(|maxmemory| maxmemory.value > 0)
+        let generated =
+            component_model.component().map(|component| component.inventory_with_generated_objects(inventory));
+        let (model, object) = (&component_model.model, component_model.object(resource));
+        let scene = match &generated {
+            None => Scene::new(context, model, object, inventory),
+            Some(inventory) => Scene::new(context, model, object, inventory),
+        };
+        find_purpose(self.policies, policy, &scene)
     }
 }
 
@@ -132,7 +82,7 @@ pub(super) fn may_drop_data_of_misspelt_purpose(assessment: &Assessment, context
         })
 }
 
-fn sets_maxmemory_or_first_limit(edit: &Edit, context: &Context, server: &Container) -> bool {
+pub(super) fn sets_maxmemory_or_first_limit(edit: &Edit, context: &Context, server: &Container) -> bool {
     match edit {
         Edit::Directive { name, .. } => name == MAXMEMORY,
         Edit::Set { at, .. } => {
