@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::live::find_live_maxmemory_field_for_finding;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::FieldBlocker;
@@ -30,7 +31,11 @@ impl Assessor<'_, '_> {
             self.make_live_field_fix_safe_or_withhold(assessment, resource, &marked);
             withhold_maxmemory_above_operator_maximum(assessment, resource);
         }
-        assessments.retain(|assessment| !Self::asks_to_resize_owned_live_maxmemory(assessment, resource, &marked));
+        // An owned live maxmemory follows its limit late on purpose.
+        assessments.retain(|assessment| {
+            find_live_maxmemory_field_for_finding(assessment, resource)
+                .is_none_or(|field| !marked.owned.contains_key(&field))
+        });
         if self.capacity_check != CapacityCheck::Unchecked {
             self.withhold_fixes_exceeding_quota(assessments, resource);
         }

@@ -127,20 +127,19 @@ fn restore_directive_if_needed(
     (field, entry): (&ResourceField, &Entry),
     unfixed: &[Assessment],
 ) {
+    let name = field.directive_name_or_path_in_block();
     // A fix has already written this directive to a different field.
     if draft.field_mark.owned.keys().any(|other| {
-        other.key_of_enclosing_directive_list_or_map().is_some()
-            && other.directive_name_or_path_in_block() == field.directive_name_or_path_in_block()
+        other.key_of_enclosing_directive_list_or_map().is_some() && other.directive_name_or_path_in_block() == name
     }) {
         return;
     }
     let readers = find_components_reading_field(&draft.object, components, field);
     let (mut is_set, mut is_unknown) = (false, false);
-    for server in readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server()) {
-        match server.config.as_ref().map(|config| config.directive(field.directive_name_or_path_in_block())) {
-            Some(Fact::Set(_)) => {
-                is_set |= field.directive_name_or_path_in_block() != MAXMEMORY || !has_no_maxmemory(server);
-            }
+    let servers = || readers.iter().filter_map(|(_, component)| component.operator_generated_redis_server());
+    for server in servers() {
+        match server.config.as_ref().map(|config| config.directive(name)) {
+            Some(Fact::Set(_)) => is_set |= name != MAXMEMORY || !has_no_maxmemory(server),
             Some(Fact::Unset) => {}
             Some(Fact::Unknown(_)) | None => is_unknown = true,
         }
@@ -154,20 +153,15 @@ fn restore_directive_if_needed(
     if !is_unknown && !is_owned_value_still_needed(assessor, draft, (field, &readers), unfixed) {
         return;
     }
-    let smallest = readers
-        .iter()
-        .filter_map(|(_, component)| component.operator_generated_redis_server())
-        .min_by_key(|server| server.memory.limit_bytes());
-    if let Some((buffer, server)) =
-        OutputBufferClass::from_directive_name(field.directive_name_or_path_in_block()).zip(smallest)
-    {
+    let smallest = servers().min_by_key(|server| server.memory.limit_bytes());
+    if let Some((buffer, server)) = OutputBufferClass::from_directive_name(name).zip(smallest) {
         if let Some((value, derived)) = buffer.derive_directive_value(server) {
             draft.write_owned_value(field, &value.into(), Some(&derived));
         }
         return;
     }
     let mut refitted = None;
-    if field.directive_name_or_path_in_block() == MAXMEMORY
+    if name == MAXMEMORY
         && let Some((bytes, (_, first))) = entry.maxmemory_bytes().zip(readers.first())
     {
         let object = &draft.object;
@@ -224,14 +218,12 @@ pub(super) fn keep_requests_within_limits(draft: &mut ResourceDraft) {
         else {
             continue;
         };
-        match field.directive_name_or_path_in_block() {
-            REQUEST if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) => {
-                draft.write_owned_value(&field, &limit, None)
-            }
-            LIMIT if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) => {
-                draft.write_owned_value(&field, &request, None)
-            }
-            _ => continue,
-        };
+        if parse_quantity_as_bytes(&request) > parse_quantity_as_bytes(&limit) {
+            match field.directive_name_or_path_in_block() {
+                REQUEST => draft.write_owned_value(&field, &limit, None),
+                LIMIT => draft.write_owned_value(&field, &request, None),
+                _ => continue,
+            };
+        }
     }
 }

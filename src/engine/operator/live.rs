@@ -80,17 +80,6 @@ impl Assessor<'_, '_> {
         assessment.field_writes = vec![safe_write];
     }
 
-    /// Returns true if the finding asks a live maxmemory to follow the memory limit, and that maxmemory is owned.
-    /// Plimsoll then delays the change on purpose.
-    pub(super) fn asks_to_resize_owned_live_maxmemory(
-        assessment: &Assessment,
-        resource: Resource,
-        marked: &FieldMark,
-    ) -> bool {
-        find_live_maxmemory_field_for_finding(assessment, resource)
-            .is_some_and(|field| marked.owned.contains_key(&field))
-    }
-
     /// Returns true if the finding asks a live maxmemory to follow the memory limit, and the update does not lower that
     /// limit. The maxmemory must then not change in the same update as the limit.
     pub(super) fn must_change_maxmemory_after_rollout(&self, assessment: &Assessment, resource: Resource) -> bool {
@@ -151,19 +140,11 @@ impl Assessor<'_, '_> {
     /// Returns true if the update lowers the smallest memory limit of the components that read `field`, or sets their
     /// first limit.
     fn lowers_memory_limit(&self, resource: Resource, field: &ResourceField) -> bool {
-        let before = self.prior_object().and_then(|stored| {
-            smallest_memory_limit_among_components(&find_components_reading_field(
-                stored,
-                self.history.old_components,
-                field,
-            ))
-        });
-        smallest_memory_limit_among_components(&find_components_reading_field(
-            resource.object,
-            resource.components,
-            field,
-        ))
-        .is_some_and(|now| before.is_none_or(|before| now < before))
+        let smallest = |object: &Value, components: &[ComponentModel]| {
+            smallest_memory_limit_among_components(&find_components_reading_field(object, components, field))
+        };
+        let before = self.prior_object().and_then(|stored| smallest(stored, self.history.old_components));
+        smallest(resource.object, resource.components).is_some_and(|now| before.is_none_or(|before| now < before))
     }
 
     /// Returns the maxmemory nearest to `write` that is safe for the running servers; `None` if one of them has no
@@ -249,7 +230,10 @@ fn to_marked_value(bytes: u64, entry: Option<&Entry>) -> FieldValue {
 }
 
 /// Returns the live field that sets maxmemory, if the finding's rule requires maxmemory to follow the memory limit.
-fn find_live_maxmemory_field_for_finding(assessment: &Assessment, resource: Resource) -> Option<ResourceField> {
+pub(super) fn find_live_maxmemory_field_for_finding(
+    assessment: &Assessment,
+    resource: Resource,
+) -> Option<ResourceField> {
     let name = rules::entry(&assessment.violation.rule)?.info.follows_limit?;
     let fields = resource.components.get(assessment.component_index)?.directive_fields(resource.object, name);
     fields

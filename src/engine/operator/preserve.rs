@@ -52,35 +52,24 @@ impl PreservedResource {
         let without_owned = draft.clone().with_entries_reverted(&before.owned).object;
         let names: Vec<String> =
             expand_components_without_lookups(&without_owned).into_iter().map(|template| template.name).collect();
+        let reads =
+            |name: &str, field: &ResourceField| operator.is_field_used_by_component(&without_owned, name, field);
         for (field, entry) in &before.owned {
-            let is_read = names.iter().any(|name| operator.is_field_used_by_component(&without_owned, name, field));
-            preserve_owned_value(&mut draft, field, entry, is_read);
+            preserve_owned_value(&mut draft, field, entry, names.iter().any(|name| reads(name, field)));
         }
-        let rolling = match stored {
+        let mut restarting_components: BTreeSet<String> = names.iter().cloned().collect();
+        let mut live_fields_to_recompute = Vec::new();
+        if let Some(stored) = stored {
+            draft.restore_stored_directive_order(stored);
+            restarting_components = find_restarted_components(operator, stored, &draft.object);
+            live_fields_to_recompute = find_live_fields_to_recompute(&draft, stored);
             // An opt-out restarts the components that have owned values.
-            Some(stored) if is_opted_out(received) && !is_opted_out(stored) => {
-                draft.restore_stored_directive_order(stored);
-                let mut rolling = find_restarted_components(operator, stored, &draft.object);
-                let readers = names.iter().filter(|name| {
-                    before.owned.keys().any(|field| operator.is_field_used_by_component(&without_owned, name, field))
-                });
-                rolling.extend(readers.cloned());
-                rolling
+            if is_opted_out(received) && !is_opted_out(stored) {
+                let readers = names.iter().filter(|name| before.owned.keys().any(|field| reads(name, field)));
+                restarting_components.extend(readers.cloned());
             }
-            Some(stored) => {
-                draft.restore_stored_directive_order(stored);
-                find_restarted_components(operator, stored, &draft.object)
-            }
-            None => names.iter().cloned().collect(),
-        };
-        let reopened = stored.map(|stored| find_live_fields_to_recompute(&draft, stored)).unwrap_or_default();
-        Self {
-            draft,
-            mark_before: before,
-            restarting_components: rolling,
-            live_fields_to_recompute: reopened,
-            component_names: names,
         }
+        Self { draft, mark_before: before, restarting_components, live_fields_to_recompute, component_names: names }
     }
 
     /// Returns true if fixes may change at least one field, because a component restarts or a live field must be
@@ -123,25 +112,20 @@ fn find_live_fields_to_recompute(draft: &ResourceDraft, stored: &Value) -> Vec<R
     reopened
 }
 
-/// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read_by_any_component` is true if any
+/// Keeps or restores an owned value in `draft`, unless the user has set a different value. `is_read` is true if any
 /// component reads `field`.
-fn preserve_owned_value(
-    draft: &mut ResourceDraft,
-    field: &ResourceField,
-    entry: &Entry,
-    is_read_by_any_component: bool,
-) {
+fn preserve_owned_value(draft: &mut ResourceDraft, field: &ResourceField, entry: &Entry, is_read: bool) {
     let is_present = has_marked_value(&draft.object, field, entry);
     // If the directive appears twice, the operator sends both lines at each reconciliation, and the lower value evicts
     // keys.
     let is_doubled =
         field.is_applied_without_restart() && entry.was.is_none() && field.read_all_values(&draft.object).len() > 1;
-    if is_present && is_read_by_any_component && !is_doubled {
+    if is_present && is_read && !is_doubled {
         draft.field_mark.owned.insert(field.clone(), entry.clone());
         return;
     }
     if !is_present
-        && is_read_by_any_component
+        && is_read
         && has_users_original_value(&draft.object, field, entry)
         && draft.restore_owned_value(field, entry)
     {
@@ -180,16 +164,12 @@ fn find_restarted_components(operator: &dyn ResourceOperator, stored: &Value, ne
     let old = expand_components_without_lookups(&stored);
     let mut restarted = BTreeSet::new();
     for template in expand_components_without_lookups(&new) {
-        let before = old
-            .iter()
-            .find(|old| old.name == template.name)
-            .map(|old| pod_template_fingerprint(operator, &stored, old));
-        if !before.is_some_and(|before| {
-            are_equal_ignoring_quantity_format_and_zero_values(
-                &before,
-                &pod_template_fingerprint(operator, &new, &template),
-            )
-        }) {
+        let is_same = old.iter().find(|old| old.name == template.name).is_some_and(|old| {
+            let before = pod_template_fingerprint(operator, &stored, old);
+            let after = pod_template_fingerprint(operator, &new, &template);
+            are_equal_ignoring_quantity_format_and_zero_values(&before, &after)
+        });
+        if !is_same {
             restarted.insert(template.name);
         }
     }
