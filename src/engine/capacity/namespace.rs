@@ -70,15 +70,11 @@ impl<'a> NamespaceCapacity<'a> {
         }
         let mut others = Vec::new();
         if !quotas.is_empty() {
-            for kind in Kind::with_template() {
+            let mut names = BTreeSet::from([workload.clone()]);
+            for kind in Kind::with_template().chain([&Kind::ALL_DEPLOYMENTS]) {
                 let objects = list(kind).found().unwrap_or_default().iter().map(|object| &**object);
-                others.extend(objects.filter(|object| ObjectRef::of(object) != *workload));
+                others.extend(objects.filter(|object| names.insert(ObjectRef::of(object))));
             }
-            for deployment in list(&Kind::ALL_DEPLOYMENTS).found().unwrap_or_default() {
-                others.extend((ObjectRef::of(deployment) != *workload).then_some(&**deployment));
-            }
-            let mut names = BTreeSet::new();
-            others.retain(|other| names.insert(ObjectRef::of(other)));
         }
         Some(Self {
             inventory,
@@ -92,17 +88,27 @@ impl<'a> NamespaceCapacity<'a> {
         })
     }
 
+    fn pods<'o>(&'o self, object: &'o Value) -> WorkloadPods<'o> {
+        WorkloadPods::from_workload(object, self.inventory)
+    }
+
     /// Returns the reason why the API server might reject the Pods of `with_fix`, which is the object `without_fix` with a fix
     /// applied; `None` if the added memory fits.
     pub(super) fn find_quota_or_limit_range_objection(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
-        let pods = WorkloadPods::from_workload(with_fix, self.inventory);
-        let before = WorkloadPods::from_workload(without_fix, self.inventory);
+        let pods = self.pods(with_fix);
+        let before = self.pods(without_fix);
         let limit_range_reason = explain_limit_range_rejection(&pods, self.limit_ranges);
         if limit_range_reason.is_some() && explain_limit_range_rejection(&before, self.limit_ranges).is_none() {
             return limit_range_reason;
         }
+        // If the quotas can't be checked, the Pods must not grow beyond both `before` and their running size.
+        let refuse_growth = |missing_input: &str| {
+            let grows = has_higher_memory_request_or_limit(&pods, &before)
+                && self.stored.is_none_or(|stored| has_higher_memory_request_or_limit(&pods, &self.pods(stored)));
+            grows.then(|| format!("cannot check it against the ResourceQuotas without {missing_input}"))
+        };
         if let Some(needs) = &self.unseen {
-            return self.withhold_reason_for_unverifiable_growth(&before, &pods, needs);
+            return refuse_growth(needs);
         }
         let mut is_counted = false;
         for quota in &self.quotas {
@@ -118,23 +124,18 @@ impl<'a> NamespaceCapacity<'a> {
         let class = pods
             .runtime_class_ref_unless_spec_has_overhead()
             .filter(|_| is_counted && !pods.is_runtime_class_overhead_known())?;
-        self.withhold_reason_for_unverifiable_growth(
-            &before,
-            &pods,
-            &format!("the overhead of RuntimeClass {}", class.name),
-        )
+        refuse_growth(&format!("the overhead of RuntimeClass {}", class.name))
     }
 
     /// Returns true if a first request or limit may move the Pods of `object` into a quota.
     pub(super) fn may_enter_quota(&self, object: &Value) -> bool {
-        !self.not_best_effort_quotas.is_empty() && WorkloadPods::from_workload(object, self.inventory).is_best_effort()
+        !self.not_best_effort_quotas.is_empty() && self.pods(object).is_best_effort()
     }
 
     /// Returns the reason why a quota might refuse the Pods of `object`, which have got their first request or limit.
     pub(super) fn find_objection_of_entered_quota(&self, object: &Value) -> Option<String> {
-        let pods = WorkloadPods::from_workload(object, self.inventory);
-        let is_counted =
-            self.stored.is_some_and(|stored| !WorkloadPods::from_workload(stored, self.inventory).is_best_effort());
+        let pods = self.pods(object);
+        let is_counted = self.stored.is_some_and(|stored| !self.pods(stored).is_best_effort());
         let added_pods = if is_counted {
             Some(0)
         } else {
@@ -146,7 +147,7 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the number of Pods that a quota must hold, which is one for a workload that is scaled to zero; `None` for
     /// a DaemonSet whose nodes are not counted yet.
     fn count_pods(&self, object: &Value) -> Option<u64> {
-        let mut pods = WorkloadPods::from_workload(object, self.inventory);
+        let mut pods = self.pods(object);
         if object["kind"] == "DaemonSet"
             && let Some(stored) = self.stored
         {
@@ -154,7 +155,7 @@ impl<'a> NamespaceCapacity<'a> {
                 return None;
             }
             if pods.is_one_per_node {
-                pods = WorkloadPods::from_workload(stored, self.inventory);
+                pods = self.pods(stored);
             }
         }
         (!pods.is_one_per_node).then_some(pods.pod_count.max(1))
@@ -163,9 +164,9 @@ impl<'a> NamespaceCapacity<'a> {
     /// Returns the reason why a higher request would leave another workload no room for the extra Pods of its rollout.
     /// Rollouts can take turns, so each is checked by itself.
     pub(super) fn find_blocked_rollout(&self, without_fix: &Value, with_fix: &Value) -> Option<String> {
-        let pods = WorkloadPods::from_workload(with_fix, self.inventory);
-        let before = WorkloadPods::from_workload(without_fix, self.inventory);
-        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
+        let pods = self.pods(with_fix);
+        let before = self.pods(without_fix);
+        let running = self.stored.map(|stored| self.pods(stored));
         for quota in &self.quotas {
             for bound in &quota.bounds {
                 let bytes = quota_bytes_per_pod(&pods, quota, bound);
@@ -176,7 +177,7 @@ impl<'a> NamespaceCapacity<'a> {
                     .saturating_mul(pods.pod_count)
                     .saturating_add(self.sum_quota_usage_of_other_workloads(quota, bound));
                 for other in &self.others {
-                    let others_pods = WorkloadPods::from_workload(other, self.inventory);
+                    let others_pods = self.pods(other);
                     let surge =
                         count_extra_pods_during_rollout(other, others_pods.pod_count).min(others_pods.pod_count);
                     let needed = quota_bytes_per_pod(&others_pods, quota, bound).saturating_mul(surge);
@@ -193,37 +194,21 @@ impl<'a> NamespaceCapacity<'a> {
         None
     }
 
-    /// Returns a reason to withhold a fix when the quotas can't be checked; `None` if the Pods don't grow beyond both
-    /// `before` and their running size.
-    fn withhold_reason_for_unverifiable_growth(
-        &self,
-        before: &WorkloadPods,
-        after: &WorkloadPods,
-        missing_input: &str,
-    ) -> Option<String> {
-        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
-        let grows = has_higher_memory_request_or_limit(after, before)
-            && running.is_none_or(|old| has_higher_memory_request_or_limit(after, &old));
-        grows.then(|| format!("cannot check it against the ResourceQuotas without {missing_input}"))
-    }
-
     /// Lists the look-ups for the `RuntimeClasses` of all workloads, because quotas count their Pod overhead. The list
     /// is empty if there is no quota.
     pub(super) fn runtime_class_lookups(&self, object: &Value) -> Vec<Lookup> {
         let objects =
             self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
         objects
-            .filter_map(|object| {
-                WorkloadPods::from_workload(object, self.inventory).runtime_class_ref_unless_spec_has_overhead()
-            })
+            .filter_map(|object| self.pods(object).runtime_class_ref_unless_spec_has_overhead())
             .map(Lookup::Object)
             .collect()
     }
 
     /// Returns a message if rolling out `object` would exceed the quota's hard limit `bound`; `None` if the Pods fit.
     fn describe_quota_excess(&self, object: &Value, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> Option<String> {
-        let pods = WorkloadPods::from_workload(object, self.inventory);
-        let running = self.stored.map(|stored| WorkloadPods::from_workload(stored, self.inventory));
+        let pods = self.pods(object);
+        let running = self.stored.map(|stored| self.pods(stored));
         let Some(number) = self.count_pods(object) else {
             return Some("and on how many nodes it will run is not known".to_owned());
         };
@@ -264,7 +249,7 @@ impl<'a> NamespaceCapacity<'a> {
         });
         let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
         for other in &self.others {
-            let pods = WorkloadPods::from_workload(other, self.inventory);
+            let pods = self.pods(other);
             let created = if bound.used.is_some() { count_pods_on_current_template(other) } else { 0 };
             let waiting = pods.pod_count.saturating_sub(created);
             taken = taken.saturating_add(quota_bytes_per_pod(&pods, quota, bound).saturating_mul(waiting));

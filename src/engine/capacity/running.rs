@@ -50,24 +50,26 @@ impl Assessor<'_, '_> {
             } else {
                 at.find(object).and_then(parse_quantity_as_bytes)
             };
-            if self.history.accepts_lowered_memory_request
-                && request < stored_request_bytes(old.object(stored.object), &key)
-            {
+            let stored_request = stored_request_bytes(old.object(stored.object), &key);
+            let is_lowered = request < stored_request;
+            if self.history.accepts_lowered_memory_request && is_lowered {
                 assessment.withhold_fix_as_risky("a Pod waits for a node; delete it if it stays Pending", false);
                 continue;
             }
             let Some(revision) = self.history.rollback_revision else {
                 let is_adopted =
                     effective_maxmemory_derivation(assessment.policy, resource).existing == Existing::AtRollout;
-                let is_released_by_user =
-                    self.build_rule_context(resource, component).owned.is_waiting(&key.container, MEMORY_REQUEST_PATH)
-                        && request < stored_request_bytes(old.object(stored.object), &key);
+                let is_released_by_user = is_lowered
+                    && self
+                        .build_rule_context(resource, component)
+                        .owned
+                        .is_waiting(&key.container, MEMORY_REQUEST_PATH);
                 if !is_adopted
                     && !is_released_by_user
                     && !self.owned_values_of_stored_component(stored, resource, old).entries.contains_key(&key)
                 {
                     assessment.withhold_fix_as_risky("it might then fit on no node", true);
-                    if stored_request_bytes(old.object(stored.object), &key).is_some_and(|old| request >= Some(old)) {
+                    if stored_request.is_some() && !is_lowered {
                         assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
                     }
                 }
@@ -76,7 +78,7 @@ impl Assessor<'_, '_> {
             if let Some(entry) =
                 revision.mark.entries.get(&key).filter(|entry| request < parse_quantity_as_bytes(&entry.set))
             {
-                cap_request_fix_at_rollback_value(&mut assessment.violation, &entry.set);
+                cap_request_fix(&mut assessment.violation, &entry.set, "this revision");
             } else {
                 assessment.withhold_fix_as_risky("this revision ran with it", false);
                 assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
@@ -141,16 +143,18 @@ fn keep_requests_of_synced_pod(assessments: &mut [Assessment], pod: &Value) {
     }
 }
 
-fn cap_request_fix_at_rollback_value(finding: &mut Violation, max_request: &Value) {
+/// Lowers the request that a fix sets to `most`, with which `what` ran. Returns false if it is not higher.
+pub(super) fn cap_request_fix(finding: &mut Violation, most: &Value, what: &str) -> bool {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
-        && parse_quantity_as_bytes(max_request) < parse_quantity_as_bytes(value)
+        && parse_quantity_as_bytes(most) < parse_quantity_as_bytes(value)
     {
-        value.clone_from(max_request);
-        fix.description =
-            format!("raise the request to {}, with which this revision ran", scalar_to_string(max_request));
+        value.clone_from(most);
+        fix.description = format!("raise the request to {}, with which {what} ran", scalar_to_string(most));
         finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
+        return true;
     }
+    false
 }
 
 /// Returns the mark key and the pointer of the memory request that a finding's fix sets in its first edit; `None` for

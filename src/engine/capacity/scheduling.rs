@@ -8,18 +8,19 @@ use serde_json::Value;
 
 use super::is_memory_fix_with_mutate_action;
 use super::nodes::{Nodes, all_nodes_lookup};
+use super::running::cap_request_fix;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck};
 use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::capacity::{WorkloadPods, parse_quantity_as_bytes};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, scalar_to_string, text_at};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, text_at};
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::WHOLE_POD;
 use crate::patch::{self, Key};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, Existing, MemoryAutoscaler, SettingGroup, ViolationRemark, setting_group_of_rule};
+use crate::rules::{Existing, MemoryAutoscaler, SettingGroup, setting_group_of_rule};
 
 pub(crate) fn vertical_pod_autoscalers_lookup(namespace: &str) -> Lookup {
     Lookup::All(&Kind::VERTICAL_POD_AUTOSCALER, namespace.to_owned())
@@ -176,17 +177,13 @@ impl<'a> Assessor<'_, 'a> {
         let mut reduced = assessment.clone();
         let can_be_reduced = assessment.fix_edits().len() == 1
             || setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
-        if let (Some(fix), Some(stored), true) = (&mut reduced.violation.fix, stored, is_lowered && can_be_reduced)
-            && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
-            && parse_quantity_as_bytes(stored) < parse_quantity_as_bytes(value)
+        if is_lowered
+            && can_be_reduced
+            && stored.is_some_and(|stored| cap_request_fix(&mut reduced.violation, stored, "it"))
+            && apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none()
         {
-            value.clone_from(stored);
-            fix.description = format!("raise the request to {}, with which it ran", scalar_to_string(stored));
-            reduced.violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
-            if apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none() {
-                *assessment = reduced;
-                return None;
-            }
+            *assessment = reduced;
+            return None;
         }
         Some(reason)
     }
