@@ -129,11 +129,7 @@ fn set_amount(pod: &mut Value, server: &Container, path: &str, amount: Value) {
 
 fn do_limit_ranges_admit(review: &Review, pod: &Value) -> bool {
     let inventory = review.surroundings.inventory;
-    match inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, review.request.target.namespace.clone())) {
-        Seen::Found(ranges) => {
-            explain_limit_range_rejection(&WorkloadPods::from_workload(pod, inventory), ranges).is_none()
-        }
-        Seen::Absent => true,
-        Seen::Unknown(_) => false,
-    }
+    let ranges = inventory.look(&Lookup::All(&Kind::LIMIT_RANGE, review.request.target.namespace.clone())).listed();
+    let pods = WorkloadPods::from_workload(pod, inventory);
+    ranges.is_some_and(|ranges| explain_limit_range_rejection(&pods, ranges).is_none())
 }

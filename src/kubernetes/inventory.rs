@@ -29,6 +29,17 @@ impl<T> Seen<T> {
     }
 }
 
+impl<'a, T> Seen<&'a [T]> {
+    /// Returns the objects of a list, which is empty if it is absent; `None` if it is unknown.
+    pub(crate) fn listed(self) -> Option<&'a [T]> {
+        match self {
+            Self::Found(objects) => Some(objects),
+            Self::Absent => Some(&[]),
+            Self::Unknown(_) => None,
+        }
+    }
+}
+
 /// A read-only store of the other objects that a workload refers to, such as ConfigMaps and Services.
 pub trait Inventory {
     /// Returns the objects that the inventory has for `lookup`, without fetching anything. An empty list is `Absent`.

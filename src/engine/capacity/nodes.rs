@@ -5,7 +5,6 @@
 //! already be free.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -14,7 +13,7 @@ use crate::kubernetes::capacity::{
     count_extra_pods_during_rollout, list_eligible_nodes_largest_first, requested_memory_bytes_unless_terminated,
 };
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, find_controller_owner, json, selector_matches_labels, text_at,
+    Inventory, Kind, Lookup, ObjectRef, Quantity, find_controller_owner, json, selector_matches_labels, text_at,
 };
 use crate::patch::ownership::have_same_pod_template;
 use crate::rules::maxmemory::size;
@@ -131,7 +130,9 @@ impl<'a> Nodes<'a> {
         let mut free = BTreeMap::new();
         for node in self.list_nodes_for_replacement_pods(&pods) {
             let requests = self
-                .read_listed_pods(&pods_on_node_lookup(node.name))?
+                .inventory
+                .look(&pods_on_node_lookup(node.name))
+                .listed()?
                 .iter()
                 .filter_map(|pod| requested_memory_bytes_unless_terminated(pod));
             free.insert(node.name, node.allocatable.saturating_sub(requests.fold(0, u64::saturating_add)));
@@ -159,18 +160,12 @@ impl<'a> Nodes<'a> {
     fn list_pods_to_replace(&self) -> Option<Vec<ReplacedPod<'a>>> {
         let selector = json::at(self.workload, "/spec/selector");
         let mut replaced = Vec::new();
-        for pod in self.read_listed_pods(&self.namespace_pods_lookup())? {
-            let is_own = match find_controller_owner(pod) {
-                Some(owner)
-                    if self
-                        .owners
-                        .iter()
-                        .any(|workload| workload.kind == owner.kind && workload.name == owner.name) =>
-                {
-                    true
-                }
-                _ => selector_matches_labels(selector, json::at(pod, "/metadata/labels").and_then(Value::as_object)),
-            };
+        for pod in self.inventory.look(&self.namespace_pods_lookup()).listed()? {
+            let is_owned = find_controller_owner(pod).is_some_and(|owner| {
+                self.owners.iter().any(|workload| workload.kind == owner.kind && workload.name == owner.name)
+            });
+            let labels = json::at(pod, "/metadata/labels").and_then(Value::as_object);
+            let is_own = is_owned || selector_matches_labels(selector, labels);
             if is_own && let Some(bytes) = requested_memory_bytes_unless_terminated(pod) {
                 replaced.push(ReplacedPod { node: text_at(pod, "/spec/nodeName"), bytes });
             }
@@ -195,14 +190,6 @@ impl<'a> Nodes<'a> {
     fn namespace_pods_lookup(&self) -> Lookup {
         let namespace = self.owners.first().map(|owner| owner.namespace.clone());
         Lookup::All(&Kind::PODS_OF_NAMESPACE, namespace.unwrap_or_default())
-    }
-
-    fn read_listed_pods(&self, lookup: &Lookup) -> Option<&'a [Arc<Value>]> {
-        match self.inventory.look(lookup) {
-            Seen::Found(pods) => Some(pods),
-            Seen::Absent => Some(&[]),
-            Seen::Unknown(_) => None,
-        }
     }
 }
 

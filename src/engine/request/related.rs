@@ -42,12 +42,7 @@ pub(crate) fn find_workloads_referring_to_object(
     let reviewed = ObjectRef::of(&request.object);
     let mut candidates = Vec::new();
     for lookup in workload_lookups(&request.target.namespace) {
-        let objects = match inventory.look(&lookup) {
-            Seen::Found(objects) => objects,
-            Seen::Absent => continue,
-            Seen::Unknown(_) => return None,
-        };
-        for object in objects {
+        for object in inventory.look(&lookup).listed()? {
             let refers_to_object = match kind {
                 RequestKind::ConfigMap => mentions_config_map(object, &reviewed.name),
                 RequestKind::Service => {

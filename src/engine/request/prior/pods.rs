@@ -40,20 +40,15 @@ pub(super) enum OrphanedPods {
 /// Lists the look-ups for orphaned Pods: first the Pods, then the revisions that the Pods refer to.
 pub(super) fn orphaned_pod_and_revision_lookups(request: &Request, inventory: &dyn Inventory) -> Vec<Lookup> {
     let Some(first) = adoptable_pods_lookup(request) else { return Vec::new() };
-    let revisions = match inventory.look(&first) {
-        Seen::Found(pods) => list_revisions_of_pods(request, &find_pods_that_outlive_deleted_workload(request, pods)),
-        Seen::Absent | Seen::Unknown(_) => Vec::new(),
-    };
+    let pods = inventory.look(&first).found().unwrap_or_default();
+    let revisions = list_revisions_of_pods(request, &find_pods_that_outlive_deleted_workload(request, pods));
     std::iter::once(first).chain(revisions.into_iter().map(Lookup::Object)).collect()
 }
 
 pub(super) fn read_orphaned_pods(request: &Request, inventory: &dyn Inventory) -> OrphanedPods {
     let Some(lookup) = adoptable_pods_lookup(request) else { return OrphanedPods::None };
-    let pods = match inventory.look(&lookup) {
-        Seen::Found(pods) => find_pods_that_outlive_deleted_workload(request, pods),
-        Seen::Absent => return OrphanedPods::None,
-        Seen::Unknown(_) => return OrphanedPods::Unseen,
-    };
+    let Some(pods) = inventory.look(&lookup).listed() else { return OrphanedPods::Unseen };
+    let pods = find_pods_that_outlive_deleted_workload(request, pods);
     let Some(newest) = pods.first() else { return OrphanedPods::None };
     let name = ObjectRef::of(newest).name;
     for revision in list_revisions_of_pods(request, &pods) {
