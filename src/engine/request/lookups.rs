@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::kind::RequestKind;
 use super::needs::{self, LookupNeeds};
 use super::prior::{
-    are_claims_looked_up, last_pod_or_revision_lookups, prior_state_lookups, request_for_component,
+    describe_unreadable_claim, last_pod_or_revision_lookups, prior_state_lookups, request_for_component,
     unscheduled_pod_lookups,
 };
 use super::related::{self, RelatedWorkload};
@@ -133,7 +133,9 @@ impl Review<'_> {
         if self.intent.lowers_request {
             wanted.extend(unscheduled_pod_lookups(&request, inventory));
         }
-        if needs.claims && self.is_recreated_over_existing_data() && are_claims_looked_up(&request, inventory) {
+        // Until all claims are looked up, any workload may have existing data.
+        let are_claims_read = || describe_unreadable_claim(&request, inventory).is_none();
+        if needs.claims && self.is_recreated_over_existing_data() && are_claims_read() {
             wanted.extend(last_pod_or_revision_lookups(&request, inventory));
             let references = self.last_runs.iter().flat_map(|run| &run.model.references);
             wanted.extend(references.filter(|lookup| is_configuration_lookup(lookup)).cloned());

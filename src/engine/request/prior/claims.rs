@@ -39,7 +39,7 @@ pub(super) fn claim_lookups(request: &Request) -> impl Iterator<Item = Lookup> {
 
 /// Returns a message about the first claim that could not be read, and so may contain data; `None` if there is no such
 /// claim.
-pub(super) fn describe_unreadable_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
+pub(crate) fn describe_unreadable_claim(request: &Request, inventory: &dyn Inventory) -> Option<String> {
     let mut claims = list_claims_of_first_pod(&request.target, &request.object).into_iter();
     let unseen = claims.find(|claim| matches!(inventory.object(claim), Seen::Unknown(_)))?;
     Some(format!("claim {} could not be read", unseen.name))

@@ -11,8 +11,10 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use self::claims::{claim_lookups, describe_data_volume_without_claim, describe_unreadable_claim};
-pub(crate) use self::claims::{describe_claim_proving_prior_run, describe_claim_that_may_have_data};
+use self::claims::{claim_lookups, describe_data_volume_without_claim};
+pub(crate) use self::claims::{
+    describe_claim_proving_prior_run, describe_claim_that_may_have_data, describe_unreadable_claim,
+};
 use self::pods::{OrphanedPods, orphaned_pod_and_revision_lookups, read_orphaned_pods, uses_replica_sets_as_revisions};
 pub(crate) use self::recent_pods::{
     find_last_pod_or_revision, last_pod_or_revision_lookups, may_have_unscheduled_pod, unscheduled_pod_lookups,
@@ -22,7 +24,7 @@ use super::kind::RequestKind;
 use super::needs::LookupNeeds;
 use crate::engine::resource::ComponentModel;
 use crate::engine::verdict::{Operation, Request};
-use crate::kubernetes::{Inventory, Lookup, Seen, find_controller_owner, is_being_deleted};
+use crate::kubernetes::{Inventory, Lookup, find_controller_owner, is_being_deleted};
 use crate::rules::Lifecycle;
 
 /// The state of a workload before a request.
@@ -94,34 +96,22 @@ impl PriorState {
         inventory: &dyn Inventory,
         now: Option<Timestamp>,
     ) -> Self {
-        let is_unseen = has_orphaned_workload(components, inventory);
+        let may_have_unknown_pods = has_orphaned_workload(components, inventory);
+        let recreated = |reason| Self { may_have_unknown_pods, ..Self::for_recreated_workload(reason) };
         if is_restored_by_velero(request) {
-            return Self {
-                may_have_unknown_pods: is_unseen,
-                ..Self::for_recreated_workload(CopyOrigin::Restored.reason().to_owned())
-            };
+            return recreated(CopyOrigin::Restored.reason().to_owned());
         }
         let mut recovery = None;
         for component in components {
             if find_orphaned_workload(component, inventory).is_some() {
-                return Self {
-                    may_have_unknown_pods: is_unseen,
-                    ..Self::for_recreated_workload(format!("{} {} runs", component.model.object.kind, component.name()))
-                };
+                return recreated(format!("{} {} runs", component.model.object.kind, component.name()));
             }
-            let component_state = Self::read(&request_for_component(component, request), inventory, now);
-            recovery = recovery.or(component_state.recovery);
-            if component_state.leftover.is_some() {
-                let (is_unseen, lifecycle) =
-                    (is_unseen || component_state.may_have_unknown_pods, Lifecycle::MayHoldData);
-                return Self {
-                    leftover: component_state.leftover,
-                    has_only_volume: component_state.has_only_volume && !is_unseen,
-                    recovery,
-                    may_have_unknown_pods: is_unseen,
-                    lifecycle,
-                    ..Self::for_new_workload()
-                };
+            let state = Self::read(&request_for_component(component, request), inventory, now);
+            recovery = recovery.or(state.recovery);
+            if let Some(leftover) = state.leftover {
+                let may_have_unknown_pods = may_have_unknown_pods || state.may_have_unknown_pods;
+                let has_only_volume = state.has_only_volume && !may_have_unknown_pods;
+                return Self { recovery, has_only_volume, may_have_unknown_pods, ..recreated(leftover) };
             }
         }
         Self { recovery, ..Self::for_new_workload() }
@@ -209,11 +199,6 @@ pub(crate) fn prior_state_lookups(request: &Request, inventory: &dyn Inventory, 
         lookups.extend(claim_lookups(request));
     }
     lookups
-}
-
-/// Returns true once all claims are looked up. Until then, any workload may have existing data.
-pub(crate) fn are_claims_looked_up(request: &Request, inventory: &dyn Inventory) -> bool {
-    claim_lookups(request).all(|lookup| !matches!(inventory.look(&lookup), Seen::Unknown(_)))
 }
 
 #[cfg(test)]
