@@ -1,6 +1,6 @@
 //! Lists the fields in which two versions of an object differ.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::kubernetes::list_differing_fields;
 use crate::patch;
@@ -8,11 +8,7 @@ use crate::patch::ownership::without_owned_values;
 
 /// Returns the JSON pointers of the patch operations that turn `before` into `after`.
 pub(crate) fn changed_paths(before: &Value, after: &Value) -> Vec<String> {
-    let mut paths = Vec::new();
-    for operation in patch::diff(before, after) {
-        paths.extend(json!(operation).get("path").and_then(Value::as_str).map(str::to_owned));
-    }
-    paths
+    patch::diff(before, after).iter().map(|operation| operation.path().as_str().to_owned()).collect()
 }
 
 /// Returns true if the Pod templates differ only in values that one object's mark lists. The running Pods have those.

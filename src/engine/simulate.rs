@@ -179,19 +179,19 @@ impl<'a> Simulation<'a> {
         let validation = Resolution::new(self.policies.clone(), Hook::Validate, request, seen);
         let mut validation = self.configure(validation, object);
         let verdict = validation.finish(&mut |lookup| self.inventory.answer(lookup));
+        let findings = verdict.judged.iter().map(|judged| &judged.finding);
+        let mut withheld: Vec<Finding> = findings.filter(|finding| awaits_adoption(finding)).cloned().collect();
+        let keeps_request =
+            withheld.iter().any(|finding| setting_group_of_rule(&finding.rule) == Some(SettingGroup::Request));
+        withheld.retain(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some()));
         Outcome {
             denied: list_rules_with_action(&verdict.judged, Action::Deny),
             warned: list_rules_with_action(&verdict.judged, Action::Warn),
             patched: mutated.fixed.iter().map(ToString::to_string).collect(),
             unsettled: mutated.unsettled,
             stored,
-            keeps_request: verdict.judged.iter().any(|judged| is_request_fix_withheld_until_adoption(&judged.finding)),
-            withheld: verdict
-                .judged
-                .into_iter()
-                .map(|judged| judged.finding)
-                .filter(is_directive_fix_withheld_until_adoption)
-                .collect(),
+            keeps_request,
+            withheld,
         }
     }
 }
@@ -220,14 +220,8 @@ pub(crate) fn without_recorded_limits(object: &Arc<Value>) -> Arc<Value> {
     object
 }
 
-fn is_request_fix_withheld_until_adoption(finding: &Finding) -> bool {
+fn awaits_adoption(finding: &Finding) -> bool {
     finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
-        && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Request)
-}
-
-fn is_directive_fix_withheld_until_adoption(finding: &Finding) -> bool {
-    finding.fix.as_ref().and_then(|fix| fix.withheld.as_ref()).is_some_and(|withheld| withheld.is_adoptable)
-        && rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some())
 }
 
 /// Returns the ids of the rules that have an unsuppressed finding with `action`.

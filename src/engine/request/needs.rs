@@ -36,12 +36,7 @@ impl LookupNeeds {
         received: MarkedObject,
     ) -> Self {
         match hook {
-            Hook::Mutate => {
-                let mut needs = Self::for_mutation(policy, received);
-                // A mutation records the denied findings in the mark, and gives no warnings if a denial follows.
-                needs.add_needs_of_denying_rules(policy);
-                needs
-            }
+            Hook::Mutate => Self::for_mutation(policy, received),
             Hook::Validate => {
                 let mut needs = Self::for_validation(policy, policies.effective_mode_of_policy(policy));
                 // Argo Rollouts are not looked up for an update: Argo itself scales down the Deployment whose template
@@ -54,7 +49,7 @@ impl LookupNeeds {
         }
     }
 
-    /// Returns the needs of the fixes that a mutation may apply.
+    /// Returns the needs of the fixes that a mutation may apply, and of the rules that may deny.
     fn for_mutation(policy: &Policy, received: MarkedObject) -> Self {
         let mut needs = Self::default();
         for setting in policy.list_rules_that_mutate_workloads() {
@@ -65,18 +60,15 @@ impl LookupNeeds {
         }
         // The entries of a received mark are trusted only on a new workload, so old claims must be ruled out.
         needs.claims = needs.claims || !received.mark.owned.entries.is_empty();
-        needs
-    }
-
-    /// Adds the needs of the rules that may deny.
-    fn add_needs_of_denying_rules(&mut self, policy: &Policy) {
-        for setting in
-            policy.list_rules_active_at(Door::Admission).filter(|setting| setting.denies_findings_of_some_severity())
-        {
-            self.kinds.extend(setting.info.needs);
-            self.services |= setting.info.lists_services;
+        // A mutation records the denied findings in the mark, and gives no warnings if a denial follows.
+        for setting in policy.list_rules_active_at(Door::Admission) {
+            if setting.denies_findings_of_some_severity() {
+                needs.kinds.extend(setting.info.needs);
+                needs.services |= setting.info.lists_services;
+            }
         }
-        self.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
+        needs.custom_rules = policy.custom.iter().any(|rule| rule.action() == Action::Deny);
+        needs
     }
 
     /// Returns the needs of a validation. Running Pods affect denials, and data in claims is needed to explain why a
