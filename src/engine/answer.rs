@@ -138,8 +138,9 @@ mod tests {
     /// Calls a webhook as `kubectl replace` does. Only the field manager shows that the object is a user's manifest.
     fn call_webhook(policies: &Policies, hook: Hook, object: &Value, stored: Option<&Value>) -> Verdict {
         let sender = Sender { manager: "kubectl-replace".to_owned(), ..Sender::default() };
-        let resolution = Resolution::new(policies.clone(), hook, request(object, stored), Snapshot::new());
-        resolution.with_sender(Some(Arc::new(sender))).finish(&mut |lookup| Snapshot::complete([]).answer(lookup))
+        let mut resolution = Resolution::new(policies.clone(), hook, request(object, stored), Snapshot::new());
+        resolution.sender = Some(Arc::new(sender));
+        resolution.finish(&mut |lookup| Snapshot::complete([]).answer(lookup))
     }
 
     #[track_caller]

@@ -58,14 +58,16 @@ pub struct Resolution {
     candidates: Option<Vec<Arc<Value>>>,
     /// For a mutation, the effect of the update on the owned values, once computed.
     update: Option<Update>,
-    sender: Option<Arc<Sender>>,
+    /// The client (field manager) that sent the request.
+    pub(crate) sender: Option<Arc<Sender>>,
     /// The marks of `request`, once parsed.
     marks: Option<RequestMarks>,
     /// The changes to owned values that the user intends with an update, once computed.
     intent: Option<Intent>,
     cache: WorkloadCache,
-    is_dry_run: bool,
-    scope: Scope<'static>,
+    /// True for the dry run of an apply, which may change other objects too.
+    pub(crate) is_dry_run: bool,
+    pub(super) scope: Scope<'static>,
 }
 
 impl Resolution {
@@ -90,20 +92,6 @@ impl Resolution {
             is_dry_run: false,
             scope: Scope::All,
         }
-    }
-
-    /// Sets whether the request is the dry run of an apply, which may change other objects too.
-    pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
-        Self { is_dry_run, ..self }
-    }
-
-    pub(super) fn with_scope(self, scope: Scope<'static>) -> Self {
-        Self { scope, ..self }
-    }
-
-    /// Sets the client (field manager) that sent an update.
-    pub(crate) fn with_sender(self, sender: Option<Arc<Sender>>) -> Self {
-        Self { sender, ..self }
     }
 
     /// Sets the model cache that this review shares with other reviews.

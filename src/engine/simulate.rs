@@ -134,9 +134,11 @@ impl<'a> Simulation<'a> {
         self.simulate_mutation(object, Some(old)).verdict.fixed.iter().map(ToString::to_string).collect()
     }
 
-    fn configure(&self, resolution: Resolution, object: &Value) -> Resolution {
-        let sender = Sender::of_next_deploy(object).map(Arc::new);
-        resolution.with_cache(self.cache.clone()).with_scope(self.scope).with_sender(sender)
+    fn start(&self, hook: Hook, request: Request, seen: Snapshot) -> Resolution {
+        let sender = Sender::of_next_deploy(&request.object).map(Arc::new);
+        let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen).with_cache(self.cache.clone());
+        (resolution.scope, resolution.sender) = (self.scope, sender);
+        resolution
     }
 
     fn simulate_mutation(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> SimulatedMutation {
@@ -158,8 +160,7 @@ impl<'a> Simulation<'a> {
         if let Some(budget) = self.inventory.budget() {
             seen.draw_on(budget.clone()); // The simulation counts against the budget of the calling review.
         }
-        let mutation = Resolution::new(self.policies.clone(), Hook::Mutate, request.clone(), seen);
-        let mut mutation = self.configure(mutation, object);
+        let mut mutation = self.start(Hook::Mutate, request.clone(), seen);
         for lookup in self.references {
             mutation.record(lookup.clone(), self.inventory.answer(lookup));
         }
@@ -176,9 +177,7 @@ impl<'a> Simulation<'a> {
         }
         let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
-        let validation = Resolution::new(self.policies.clone(), Hook::Validate, request, seen);
-        let mut validation = self.configure(validation, object);
-        let verdict = validation.finish(&mut |lookup| self.inventory.answer(lookup));
+        let verdict = self.start(Hook::Validate, request, seen).finish(&mut |lookup| self.inventory.answer(lookup));
         let findings = verdict.judged.iter().map(|judged| &judged.finding);
         let mut withheld: Vec<Finding> = findings.filter(|finding| awaits_adoption(finding)).cloned().collect();
         let keeps_request =

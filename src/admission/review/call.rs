@@ -272,10 +272,10 @@ impl WebhookCall<'_> {
     ) -> Result<(Verdict, Snapshot), NoVerdict> {
         seen.draw_on(self.budget.shared_budget());
         let name_filter = name_to_filter_workloads_by(&request).to_owned();
-        let mut resolution = Resolution::new(self.policies.clone(), hook, request, seen)
-            .with_cache(self.resources.cache.clone())
-            .with_sender(self.sender.cloned())
-            .with_dry_run(self.is_dry_run_of_apply);
+        let mut resolution =
+            Resolution::new(self.policies.clone(), hook, request, seen).with_cache(self.resources.cache.clone());
+        resolution.sender = self.sender.cloned();
+        resolution.is_dry_run = self.is_dry_run_of_apply;
         let mut time_in_lookups = Duration::ZERO;
         loop {
             let (step, advanced) = self.run_in_compute_pool(move || (resolution.advance(), resolution)).await?;
