@@ -75,7 +75,7 @@ pub(super) fn read_intent(
     let Some(stored) =
         request_as_sent.old.as_deref().filter(|stored| has_plan(stored) || has_plan(&request_as_sent.object))
     else {
-        return Intent::read(expanded_request, marks, sender);
+        return Intent::read(expanded_request, marks, sender, None);
     };
     // An object without a plan may be a revision from before the workload had a plan, or may contain Plimsoll's patch
     // that removes the plan.
@@ -83,11 +83,10 @@ pub(super) fn read_intent(
         let mark = ParsedMark::read(&request_as_sent.object);
         mark.owned.entries.is_empty() && mark.content.listed != Mark::of(stored)
     };
-    Intent::read_for_workload_with_plan(
-        expanded_request,
-        marks,
-        is_users_manifest.then(|| without_plan(&request_as_sent.object)),
-    )
+    let manifest = is_users_manifest.then(|| without_plan(&request_as_sent.object));
+    let mut intent = Intent::read(expanded_request, marks, None, manifest);
+    intent.is_planned = true;
+    intent
 }
 
 /// Returns the verdict for a Pod whose plan applies unchanged; `None` for any other request. The Pod webhook fails

@@ -44,20 +44,8 @@ pub(crate) struct Intent {
 }
 
 impl Intent {
-    pub(crate) fn read(request: &Request, marks: &RequestMarks, sender: Option<&Sender>) -> Self {
-        Self::read_from_sender_and_manifest(request, marks, sender, None)
-    }
-
-    /// Reads the intent for a workload with a plan. `manifest` is the received object if the user wrote all of it.
-    pub(crate) fn read_for_workload_with_plan(
-        request: &Request,
-        marks: &RequestMarks,
-        manifest: Option<Value>,
-    ) -> Self {
-        Self { is_planned: true, ..Self::read_from_sender_and_manifest(request, marks, None, manifest) }
-    }
-
-    fn read_from_sender_and_manifest(
+    /// `manifest` is the received object if the user is known to have written all of it.
+    pub(crate) fn read(
         request: &Request,
         marks: &RequestMarks,
         sender: Option<&Sender>,

@@ -141,7 +141,7 @@ impl<'a> Review<'a> {
         let kind = RequestKind::from_request(request);
         let operator = find_operator_of_resource(&request.target);
         let marks = cached.marks.unwrap_or_else(|| RequestMarks::read(request));
-        let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None));
+        let intent = cached.intent.unwrap_or_else(|| Intent::read(request, &marks, None, None));
         let prior = match operator {
             _ if matches!(options.prior, PriorSource::NewWorkload) => PriorState::for_new_workload(),
             Some(_) if request.operation == Operation::Create => PriorState::for_new_workload(), // Set with the components.
