@@ -91,43 +91,32 @@ impl<'a> Review<'a> {
     ) -> Self {
         let (candidates, model) = (cached.candidates, cached.model.cloned());
         let mut review = Self::new_without_models(hook, request, surroundings, &options, cached);
+        let is_new = matches!(options.prior, PriorSource::NewWorkload);
         if !review.is_allowed_unchanged {
-            review.read_models(model, candidates, matches!(options.prior, PriorSource::NewWorkload));
+            if review.operator.is_some() {
+                review.read_operator_components(is_new);
+            } else if let Some(model) = model {
+                review.new = vec![ComponentModel::from_plain_workload(model)];
+            } else if review.kind.is_workload() {
+                review.read_plain_workload();
+            } else if let Some(candidates) = candidates {
+                (review.related, review.has_unread_related) =
+                    related::read_related_workloads(review.kind, request, surroundings, candidates);
+            }
+            if review.kind == RequestKind::Workload && !is_new {
+                review.prior.assume_data_if_volume_has_no_claim(&request.object, &review.new);
+            }
+            review.read_models_of_deleted_workloads();
         }
         match options.prior {
-            PriorSource::Inventory | PriorSource::NewWorkload => review,
-            PriorSource::InventoryWithLifecycle(lifecycle) => {
-                Self { prior: PriorState { lifecycle, ..review.prior }, ..review }
-            }
+            PriorSource::Inventory | PriorSource::NewWorkload => {}
+            PriorSource::InventoryWithLifecycle(lifecycle) => review.prior.lifecycle = lifecycle,
             PriorSource::Simulated(prior) => {
-                let is_unseen = has_orphaned_workload(&review.new, surroundings.inventory);
-                Self { prior: PriorState { may_have_unknown_pods: is_unseen, ..prior }, ..review }
+                let may_have_unknown_pods = has_orphaned_workload(&review.new, surroundings.inventory);
+                review.prior = PriorState { may_have_unknown_pods, ..prior };
             }
         }
-    }
-
-    /// Reads the models of the object under review, or of the workloads that use the object.
-    fn read_models(
-        &mut self,
-        cached_model: Option<Arc<Workload>>,
-        referring_workloads: Option<&[Arc<Value>]>,
-        assume_new_workload: bool,
-    ) {
-        let Self { request, surroundings, .. } = *self;
-        if self.operator.is_some() {
-            self.read_operator_components(assume_new_workload);
-        } else if let Some(model) = cached_model {
-            self.new = vec![ComponentModel::from_plain_workload(model)];
-        } else if self.kind.is_workload() {
-            self.read_plain_workload();
-        } else if let Some(candidates) = referring_workloads {
-            (self.related, self.has_unread_related) =
-                related::read_related_workloads(self.kind, request, surroundings, candidates);
-        }
-        if self.kind == RequestKind::Workload && !assume_new_workload {
-            self.prior.assume_data_if_volume_has_no_claim(&request.object, &self.new);
-        }
-        self.read_models_of_deleted_workloads();
+        review
     }
 
     /// Builds a review with the fields that don't depend on any model.
@@ -308,13 +297,11 @@ impl<'a> Review<'a> {
 
     /// Returns true if the user lowers an owned memory request while a Pod may be waiting for a node.
     pub(crate) fn lowers_request_for_pending_pod(&self) -> bool {
-        let inventory = self.surroundings.inventory;
+        let is_pending = |request: &Request| may_have_unscheduled_pod(request, self.surroundings.inventory);
         self.intent.lowers_request
             && match self.operator {
-                Some(_) => self.new.iter().any(|component| {
-                    may_have_unscheduled_pod(&request_for_component(component, self.request), inventory)
-                }),
-                None => may_have_unscheduled_pod(self.request, inventory),
+                Some(_) => self.new.iter().any(|component| is_pending(&request_for_component(component, self.request))),
+                None => is_pending(self.request),
             }
     }
 
