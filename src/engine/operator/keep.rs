@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::live::derive_maxmemory_per_component;
+use super::preserve::PreservedResource;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
@@ -24,19 +25,26 @@ use crate::workload::Fact;
 const REQUEST: &str = "resources.requests.memory";
 const LIMIT: &str = "resources.limits.memory";
 
-/// Writes into the unset fields `unset_limit_fields` each [memory limit from a LimitRange
-/// default](crate::engine::capacity::default_limit) that must be kept.
+/// Writes each [memory limit from a LimitRange default](crate::engine::capacity::default_limit) that must be kept, for the
+/// containers that have no limit, and an owned or `previously_owned` memory request or limit.
 pub(super) fn keep_limit_range_default_limits(
     assessor: &Assessor,
-    draft: &mut ResourceDraft,
+    preserved: &mut PreservedResource,
     previously_owned: &FieldEntries,
-    unset_limit_fields: &[ResourceField],
 ) {
-    if unset_limit_fields.is_empty() {
+    let fields = previously_owned.keys().chain(preserved.draft.field_mark.owned.keys());
+    let amounts = fields.filter(|field| [REQUEST, LIMIT].contains(&field.directive_name_or_path_in_block()));
+    let mut limits: BTreeSet<ResourceField> = amounts.map(|field| field.sibling_field_in_same_block(LIMIT)).collect();
+    limits.retain(|limit| {
+        limit.read_effective_value(&preserved.draft.object).is_none()
+            && preserved.can_change_without_extra_restart(limit)
+    });
+    if limits.is_empty() || (assessor.history.stored.is_none() && !assessor.is_new_workload()) {
         return;
     }
+    let draft = &mut preserved.draft;
     let components = expand_components(&draft.object, assessor.surroundings);
-    for limit in unset_limit_fields {
+    for limit in &limits {
         let Some((_, component)) = find_components_reading_field(&draft.object, &components, limit).into_iter().next()
         else {
             continue;
@@ -72,17 +80,6 @@ pub(super) fn keep_limit_range_default_limits(
             draft.write_owned_value(&request, &value, None);
         }
     }
-}
-
-/// Lists the memory limit fields that are unset in the draft, for the containers with an owned or `previously_owned` memory
-/// request or limit.
-pub(super) fn list_unset_limit_fields(draft: &ResourceDraft, previously_owned: &FieldEntries) -> Vec<ResourceField> {
-    let amounts = previously_owned
-        .keys()
-        .chain(draft.field_mark.owned.keys())
-        .filter(|field| [REQUEST, LIMIT].contains(&field.directive_name_or_path_in_block()));
-    let limits: BTreeSet<ResourceField> = amounts.map(|field| field.sibling_field_in_same_block(LIMIT)).collect();
-    limits.into_iter().filter(|limit| limit.read_effective_value(&draft.object).is_none()).collect()
 }
 
 /// Restores the previously owned values in `previously_owned` that are still needed. `unfixed` lists the findings that remain

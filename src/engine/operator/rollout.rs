@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::keep::{
-    keep_limit_range_default_limits, keep_requests_within_limits, list_unset_limit_fields, restore_needed_owned_values,
-};
+use super::keep::{keep_limit_range_default_limits, keep_requests_within_limits, restore_needed_owned_values};
 use super::preserve::PreservedResource;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
@@ -57,12 +55,7 @@ impl<'p> FieldChanges<'p> {
         let (mut applied, mut unfixed) = (Vec::new(), Vec::new());
         if preserved.has_fixable_fields() {
             let released = remove_owned_values_of_restarting_components(&assessor, &mut preserved, received.object);
-            let mut limits = list_unset_limit_fields(&preserved.draft, &released);
-            limits.retain(|limit| {
-                preserved.can_change_without_extra_restart(limit)
-                    && (assessor.history.stored.is_some() || assessor.is_new_workload())
-            });
-            keep_limit_range_default_limits(&assessor, &mut preserved.draft, &released, &limits);
+            keep_limit_range_default_limits(&assessor, &mut preserved, &released);
             unfixed = apply_fixes_and_list_unfixed(&assessor, &mut preserved, &mut applied)?;
             restore_needed_owned_values(&assessor, &mut preserved.draft, &released, &unfixed);
             if let Some(stored) = assessor.history.stored
@@ -225,10 +218,10 @@ fn write_fixes_and_list_ineffective_fields<'p>(
 ) -> Vec<ResourceField> {
     let mut ineffective_fields = Vec::new();
     // If a finding remains after its fix was written, the field's value does not reach the server.
+    let is_written =
+        |write: &FieldWrite| write.field.read_effective_value(&draft.object).as_ref() == Some(&write.value);
     let (still_failing, applicable): (Vec<&Assessment>, Vec<&Assessment>) =
-        applicable.into_iter().partition(|assessment| {
-            assessment.field_writes.iter().all(|write| resource_already_has_value(&draft.object, write))
-        });
+        applicable.into_iter().partition(|assessment| assessment.field_writes.iter().all(is_written));
     for write in still_failing.iter().flat_map(|assessment| &assessment.field_writes) {
         if let Some(entry) = draft.field_mark.owned.get(&write.field).cloned() {
             draft.revert_owned_value(&write.field, &entry);
@@ -282,8 +275,4 @@ fn workload_already_has_value(workload: &Value, component: &ComponentModel, writ
     let at = container.map(|at: Pointer| at.join(&write.field.path_in_container_or_directive_name().replace('.', "/")));
     at.and_then(|at| at.find(workload))
         .is_some_and(|value| are_equal_ignoring_quantity_format_and_zero_values(value, &write.value))
-}
-
-fn resource_already_has_value(resource: &Value, write: &FieldWrite) -> bool {
-    write.field.read_effective_value(resource).as_ref() == Some(&write.value)
 }
