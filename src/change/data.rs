@@ -157,11 +157,11 @@ pub(super) fn worsen_outcome_for_finding(change: &mut RedisChange, harmful_findi
         Some(ChangeHarm::Refused) => {
             change.refused |= is_certain;
             if !is_certain {
-                change.notes.push(finding.message.clone());
+                change.notes.push(finding.message());
             }
             return;
         }
-        Some(ChangeHarm::NotLoaded) if !change.restarts || harmful_finding.needs_consent => return,
+        Some(ChangeHarm::NotLoaded) if !change.restarts || finding.needs_consent => return,
         Some(ChangeHarm::NotLoaded) if is_certain => DataOutcome::NotLoaded,
         Some(ChangeHarm::NotLoaded | ChangeHarm::PartLost) => DataOutcome::AtRisk,
         _ => return,

@@ -36,10 +36,9 @@ impl JudgedEdit {
     /// Returns the value of the ignore annotation that accepts the harms which need consent or a step that files
     /// can't show, and no others.
     pub(crate) fn find_accepting_annotation(&self, edited: &ManifestWorkload) -> Option<String> {
-        let harms = self
-            .harms
-            .iter()
-            .filter(|harm| (harm.needs_consent || harm.finding.rule == *AOF_RULE) && harm.suppressed_by.is_none());
+        let harms = self.harms.iter().filter(|harm| {
+            (harm.finding.needs_consent || harm.finding.rule == *AOF_RULE) && harm.suppressed_by.is_none()
+        });
         let rule_ids: Vec<&str> = harms.map(|harm| harm.finding.rule.as_str()).collect();
         extend_ignore_annotation(edited.written_object(), &rule_ids)
     }

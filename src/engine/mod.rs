@@ -61,7 +61,6 @@ pub(crate) use self::adoption::{PendingAdoption, takes_adopted_maxmemory};
 pub(crate) use self::changes::{changed_paths, differ_only_in_owned_values};
 pub(crate) use self::children::OwnerRelation;
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
-pub(crate) use self::judge::assumptions::MessageWithAssumptions;
 pub(crate) use self::judge::change::judge_manifest_change;
 #[doc(hidden)]
 pub use self::judge::exceptions::exception_findings;

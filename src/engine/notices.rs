@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use super::message;
-use super::message::warning::warn_of_unfixed_finding_unshortened;
+use super::message::warning::warn_of_unfixed_finding;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
 use super::request::marks::RequestMarks;
 use super::verdict::{Request, Verdict};
@@ -42,7 +42,7 @@ impl Notices {
         let new_values_mark = list_newly_owned_values(request, &RequestMarks::read(request));
         let mut warnings = verdict.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
         for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
-            warnings.extend(warn_of_unfixed_finding_unshortened(finding, &request.target));
+            warnings.extend(warn_of_unfixed_finding(finding, &request.target));
         }
         let values: Vec<String> =
             new_values_mark.entries.iter().map(|(key, entry)| format_owned_value(key, entry)).collect();

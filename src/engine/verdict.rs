@@ -8,11 +8,10 @@ use json_patch::PatchOperation;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::judge::assumptions::MessageWithAssumptions;
 use super::request::maker::Maker;
 use crate::kubernetes::ObjectRef;
 use crate::operators::find_operator_of_resource;
-use crate::rules::{Applicability, BriefText, Finding, RuleId};
+use crate::rules::{BriefText, Finding, MessageWithAssumptions, RuleId};
 use crate::workload::Workload;
 
 use crate::policy::Action;
@@ -96,7 +95,7 @@ impl Verdict {
 /// A finding with the action that the policy takes on it.
 #[derive(Debug, Clone)]
 pub struct Judged {
-    /// The finding.
+    /// The finding. Once it leaves the engine, the description of its fix is the whole advice.
     pub finding: Finding,
     /// The action at this door. It may be weaker than the policy's, because each door has a maximum action and the
     /// ratchet doesn't deny a finding that the stored object already had.
@@ -117,8 +116,6 @@ pub struct Judged {
     pub(crate) assumed: Option<MessageWithAssumptions>,
     /// The short form of the finding's text; empty at admission.
     pub(crate) brief: BriefText,
-    /// True if the finding is about a change that may be right, but that the owner of the data must accept.
-    pub(crate) needs_consent: bool,
 }
 
 impl Judged {
@@ -134,8 +131,11 @@ impl Judged {
             is_advisory: false,
             assumed: None,
             brief: BriefText::default(),
-            needs_consent: false,
         }
+    }
+
+    pub(crate) fn into_plain_text(self) -> Self {
+        Self { finding: self.finding.into_plain_text(), ..self }
     }
 
     pub(crate) fn is_denied(&self) -> bool {
@@ -151,18 +151,6 @@ impl Judged {
     pub(crate) fn cap_action_at_audit(&mut self) {
         self.action = self.action.min(Action::Audit);
         self.counted_action = None;
-    }
-
-    /// Marks a fix that exceeds the available capacity as unsafe, and adds the reason to its description, because
-    /// applying the fix by hand would lose Pods too.
-    pub(crate) fn mark_fix_unsafe_if_over_capacity(mut self) -> Self {
-        let Some(fix) = &mut self.finding.fix else { return self };
-        let Some(reason) = &fix.no_room else { return self };
-        fix.description = format!("{}, if the namespace has room: {reason}", fix.description);
-        if fix.applicability == Applicability::Safe {
-            fix.applicability = Applicability::Unsafe;
-        }
-        self
     }
 }
 

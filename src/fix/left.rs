@@ -75,7 +75,7 @@ impl UnfixedFinding {
         Self {
             server: DeployedServer { workload: finding.workload.clone(), source: file.into() },
             rule: finding.rule.to_string(),
-            advice: finding.fix.as_ref().map_or(&finding.message, |fix| &fix.description).clone(),
+            advice: finding.advice().unwrap_or_else(|| finding.message()),
             reason,
             lines: fixable.lines.clone(),
             danger: None,

@@ -27,7 +27,8 @@ impl PendingFileFix<'_> {
     pub(super) fn apply_to_copy(&self, object: &Value) -> Option<Value> {
         let fix = Fix { edits: self.chosen.edits.clone(), ..Fix::unsafe_("") };
         let mut object = object.clone();
-        patch::apply_fix(&mut object, Some(&self.workload.workload), &self.fixable.finding.clone().fix(fix)).ok()?;
+        patch::apply_fix(&mut object, Some(&self.workload.workload), &self.fixable.finding.clone().with_fix(fix))
+            .ok()?;
         Some(object)
     }
 }

@@ -224,7 +224,8 @@ fn write_totals(page: &mut Page<'_>, outcome: &FixRunOutcome, tense: SummaryTens
             "change their values or patches. If a chart has no value for maxmemory, set only its limit and request, deploy it, \
              and run `plimsoll adopt`; see \
              docs/adopt.md#a-limit-that-is-too-small"
-        } else if applied.iter().any(|fix| fix.fixable.is_resize) && by_hand.iter().any(sets_memory_limit_or_maxmemory)
+        } else if applied.iter().any(|fix| fix.fixable.finding.is_resize)
+            && by_hand.iter().any(sets_memory_limit_or_maxmemory)
         {
             "deploy the raised limit, and then run `plimsoll adopt`, which needs no value in the chart. One more \
              rollout makes its maxmemory permanent"

@@ -177,15 +177,16 @@ impl EditedWorkload<'_> {
     /// Lists the dangers that a single edit can cause, apart from the restart and from new findings.
     pub(super) fn list_dangers_unrelated_to_restart(&self, selection: &FixSelection) -> Vec<Danger> {
         let (mut dangers, is_resized) = (Vec::new(), self.is_resized(selection));
-        for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none() && !harm.needs_consent) {
+        for judged in self.edit.harms.iter().filter(|harm| harm.suppressed_by.is_none() && !harm.finding.needs_consent)
+        {
             let finding = &judged.finding;
             // A rejected update counts at any severity: the severity is lower if the files don't show how they are
             // deployed.
             let is_refused =
                 rules::entry(&finding.rule).is_some_and(|entry| entry.info.change_harm == Some(ChangeHarm::Refused));
             if is_refused || (finding.severity >= Severity::Medium && !is_resized) {
-                let step = finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
-                let (id, message) = (FindingId::from_finding(finding), finding.message.clone());
+                let step = finding.advice().unwrap_or_default();
+                let (id, message) = (FindingId::from_finding(finding), finding.message());
                 dangers.push(Danger::Harm { id, message, step, is_refused });
             }
         }

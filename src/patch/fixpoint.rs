@@ -1,6 +1,5 @@
 //! Writes fixes into an object and its Pod template, and records them in the mark.
 
-use std::borrow::Borrow;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -18,28 +17,28 @@ use crate::rules::{Derived, Edit, Finding, Stage};
 use crate::workload::Workload;
 
 /// A callback that returns the model of the object that is being fixed, and the findings to fix next.
-type Evaluate<'a, F> = dyn FnMut(&Value, &[F]) -> (Option<Arc<Workload>>, Vec<F>) + 'a;
+type Evaluate<'a> = dyn FnMut(&Value, &[Finding]) -> (Option<Arc<Workload>>, Vec<Finding>) + 'a;
 
 /// Applies fixes to `object` until none remains, records them in `mark`, and appends their findings to `fixed_findings`.
 /// `preserved` is the previous mark, which has the user's original values. `evaluate` receives the object, and the
 /// findings that were fixed since its previous call.
 ///
 /// Returns true if the fixes converge. Otherwise the caller must not patch the object.
-pub(crate) fn apply_fixes_until_converged<F: Borrow<Finding>>(
+pub(crate) fn apply_fixes_until_converged(
     object: &mut Value,
     mark: &mut Mark,
     preserved: &Mark,
-    fixed_findings: &mut Vec<F>,
-    evaluate: &mut Evaluate<F>,
+    fixed_findings: &mut Vec<Finding>,
+    evaluate: &mut Evaluate,
 ) -> bool {
     let mut writer = FixWriter { mark: std::mem::take(mark), preserved };
     let mut evaluated_count = fixed_findings.len();
     let converged = repeat_until_unchanged(|_| {
         let (workload, findings) = evaluate(object, fixed_findings.get(evaluated_count..).unwrap_or_default());
         evaluated_count = fixed_findings.len();
-        group_by_stage(findings, |finding: &F| stage_of_finding(finding.borrow())).any(|findings| {
+        group_by_stage(findings, stage_of_finding).any(|findings| {
             for finding in findings {
-                if writer.apply_fix(object, workload.as_deref(), finding.borrow()) == Ok(true) {
+                if writer.apply_fix(object, workload.as_deref(), &finding) == Ok(true) {
                     fixed_findings.push(finding);
                 }
             }
@@ -261,7 +260,7 @@ mod tests {
         let fix = places.iter().fold(Fix::safe("fix"), |fix, at| fix.add(Pointer::new(at), 1));
         let at = crate::kubernetes::Place::new(workload.clone(), Pointer::root());
         let identity = Identity { rule: "probe-timeout-short".into(), workload, subject: String::new() };
-        Finding::new(identity, Severity::Low, at, String::new()).fix(fix)
+        Finding::new(identity, Severity::Low, at, String::new()).with_fix(fix)
     }
 
     #[test]

@@ -6,10 +6,9 @@ use std::collections::{BTreeSet, HashMap};
 use super::numbered::Numbered;
 use super::saved::{SavedFinding, label_fix};
 use super::{CheckedFinding, CheckedWorkload};
-use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::ObjectRef;
 use crate::policy::Action;
-use crate::rules::{self, Applicability, SameCause, Severity};
+use crate::rules::{self, Applicability, MessageWithAssumptions, SameCause, Severity};
 
 /// The name suffixes of workloads that belong to one Redis installation, as in `cart-master` and `cart-replica`.
 const ROLE_SUFFIXES: [&str; 8] =
@@ -108,7 +107,7 @@ impl<'a> ShownFinding<'a> {
             assumed: numbered.item.judged.assumed.as_ref(),
             rule: &finding.rule,
             subject: &finding.subject,
-            message: &finding.message,
+            message: finding.plain_message(),
             fix: if is_brief { numbered.item.brief_fix_safety_and_description() } else { fix },
             first_step: numbered.item.first_step.as_deref(),
             severity: finding.severity,

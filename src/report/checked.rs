@@ -150,7 +150,7 @@ impl CheckedFinding {
     }
 
     pub(super) fn brief_message(&self) -> &str {
-        self.judged.brief.message.as_ref().unwrap_or(&self.finding().message)
+        self.judged.brief.message.as_deref().unwrap_or_else(|| self.finding().plain_message())
     }
 
     /// Returns the safety and the description of the fix for the brief text format. The fix is unsafe if `plimsoll fix`

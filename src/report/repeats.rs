@@ -267,7 +267,7 @@ impl<'a> RepeatKey<'a> {
         let (spot, finding) = (checked.spot.as_ref()?, checked.finding());
         let fix = finding.fix.as_ref().map_or("", |fix| fix.description.as_str());
         let step = checked.first_step.as_deref().unwrap_or_default();
-        let texts: [&str; 5] = [&finding.rule, &finding.subject, &finding.message, step, fix];
+        let texts: [&str; 5] = [&finding.rule, &finding.subject, finding.plain_message(), step, fix];
         let line_and_column = (spot.span.start.line, spot.span.start.column);
         Some(Self::new(&spot.file, line_and_column, texts, finding.severity, checked.webhook_action()))
     }
@@ -285,7 +285,7 @@ impl<'a> RepeatKey<'a> {
         };
         let texts: [&str; 5] = match missing {
             Some(object) => [&finding.rule, &finding.subject, &object.kind, &object.name, ""],
-            None => [&finding.rule, &finding.subject, &finding.message, "", ""],
+            None => [&finding.rule, &finding.subject, finding.plain_message(), "", ""],
         };
         Self::new("", (0, 0), texts, finding.severity, Action::Audit)
     }

@@ -1,12 +1,11 @@
-//! The results of rules: findings and their fixes. Each fix belongs to a finding and has an `Applicability`, which
-//! decides whether it may be applied automatically.
+//! The parts of a finding: its severity, identity and fix. Each fix belongs to a finding and has an
+//! `Applicability`, which decides whether it may be applied automatically.
 
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sha2::{Digest, Sha256};
 
 use super::applicability::Applicability;
 use super::maxmemory::derived::Derived;
@@ -16,7 +15,7 @@ use super::rule_id::RuleId;
 use super::step::{AdviceStep, format_steps_as_sentence};
 use super::withheld::Withheld;
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::workload::{FactName, Needs};
+use crate::workload::Needs;
 
 /// The label of a related place that has the same problem as the finding's main place.
 pub(crate) const ALSO_HERE: &str = "also here";
@@ -57,39 +56,6 @@ impl fmt::Display for Severity {
     }
 }
 
-/// A problem that a rule found in a workload, or a notice that a rule lacked the input to check it.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Finding {
-    /// The rule's id, or that of a [`Notice`](super::Notice).
-    pub rule: RuleId,
-    /// The severity of this finding, which is at most the severity in the rule's metadata.
-    pub severity: Severity,
-    /// A one-line description of the problem.
-    pub message: String,
-    /// The name or path in `message` that is quoted from a configuration. Some recipients are not allowed to read it.
-    pub(crate) quoted: Option<String>,
-    /// The workload that the finding is about.
-    pub workload: ObjectRef,
-    /// The name of the container, volume or directive that the finding is about. The name is part of the finding's
-    /// identity, so it is never an index or a value.
-    pub subject: String,
-    /// The object and field that the finding points to.
-    pub at: Place,
-    /// Other places that are relevant to the finding.
-    pub(crate) related: Vec<Related>,
-    /// The fix for the problem, if there is one.
-    pub fix: Option<Fix>,
-    /// The relative distance of the checked value from the allowed value: 0.5 means 50% too much or too little. It is 0
-    /// if the rule measures no value.
-    pub gap: f64,
-    /// For an `unknown-fact` notice, the missing input that would make the fact known.
-    pub needs: Option<Needs>,
-    /// The fact of the model that is unknown, if any.
-    pub(crate) fact: Option<FactName>,
-    /// The fact that the finding assumes without proof. Such a finding is never denied.
-    pub(crate) assumed_fact: Option<FactName>,
-}
-
 /// The fields that identify a finding across runs and across changes to the workload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Identity {
@@ -99,67 +65,6 @@ pub(crate) struct Identity {
     pub(crate) workload: ObjectRef,
     /// The name of the container, volume or directive that the finding is about; never an index or a value.
     pub(crate) subject: String,
-}
-
-impl Finding {
-    /// Creates a finding without a fix and without related places.
-    #[must_use]
-    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: String) -> Self {
-        let Identity { rule, workload, subject } = identity;
-        Self {
-            rule,
-            severity,
-            message,
-            quoted: None,
-            workload,
-            subject,
-            at,
-            related: Vec::new(),
-            fix: None,
-            gap: 0.0,
-            needs: None,
-            fact: None,
-            assumed_fact: None,
-        }
-    }
-
-    /// Returns a hash that identifies the finding across runs: the first 32 hex digits of the SHA-256 of rule,
-    /// group/kind, namespace, name and subject, joined by NUL.
-    #[must_use]
-    pub fn fingerprint(&self) -> String {
-        let kind = format!("{}/{}", self.workload.group(), self.workload.kind);
-        let parts = [self.rule.as_str(), &kind, &self.workload.namespace, &self.workload.name, &self.subject];
-        let digest = Sha256::digest(parts.join("\0").as_bytes());
-        format!("{digest:.32x}")
-    }
-
-    /// Returns true if both findings have the same rule, workload and subject, for example before and after a change.
-    #[must_use]
-    pub fn is_same(&self, other: &Self) -> bool {
-        self.rule == other.rule && self.workload == other.workload && self.subject == other.subject
-    }
-
-    /// Adds a related place with its label.
-    #[must_use]
-    pub(crate) fn related(mut self, place: Place, label: &str) -> Self {
-        self.related.reserve_exact(1);
-        self.related.push(Related { place, label: label.to_owned() });
-        self
-    }
-
-    /// Sets the fix.
-    #[must_use]
-    pub(crate) fn fix(mut self, fix: Fix) -> Self {
-        self.fix = Some(fix);
-        self
-    }
-
-    /// Sets the missing input without which the finding's fact stays unknown.
-    #[must_use]
-    pub(crate) fn needs(mut self, needs: Needs) -> Self {
-        self.needs = Some(needs);
-        self
-    }
 }
 
 /// A second place that is relevant to a finding, with a label.
@@ -194,7 +99,7 @@ pub struct Fix {
     pub(crate) steps: Vec<AdviceStep>,
     /// The options that the description offers; empty if the only option is the edits or one decision of the user.
     pub(crate) options: Vec<AdviceOption>,
-    /// The reasons, costs and caveats, until the violation that gets the fix adds them to its own remarks.
+    /// The reasons, costs and caveats, until the finding that gets the fix adds them to its own remarks.
     pub(crate) remarks: Vec<ViolationRemark>,
 }
 

@@ -93,7 +93,6 @@ pub(crate) use self::example::expand_example_to_statefulset;
 pub(crate) use self::existing_data::{has_lasting_volume, has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
 pub(crate) use self::finding::ALSO_HERE;
-pub use self::finding::Finding;
 #[doc(hidden)]
 pub use self::finding::Severity;
 pub(crate) use self::finding::{Edit, Fix, Identity};
@@ -141,7 +140,8 @@ pub(crate) use self::transition::{
     ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
     Transition,
 };
-pub(crate) use self::violation::{BriefText, ConfigLoadEffect, Violation, ViolationMessage};
+pub use self::violation::Finding;
+pub(crate) use self::violation::{BriefText, ConfigLoadEffect, MessageWithAssumptions, Violation, ViolationMessage};
 pub(crate) use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group, in the order in which Plimsoll lists them.

@@ -91,6 +91,26 @@ impl ViolationRemark {
         matches!(self, Self::Reason(_) | Self::WriteRate(_))
     }
 
+    /// Returns the remark's free text, which may quote the user's objects.
+    pub(super) fn text_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Self::IgnoredValue(text)
+            | Self::Assumption(text)
+            | Self::Detail(text)
+            | Self::Reason(text)
+            | Self::FixAssumption(text)
+            | Self::Caveat(text)
+            | Self::Risk(text) => Some(text),
+            Self::Preset(_)
+            | Self::AddedMemoryRequest { .. }
+            | Self::WriteRate(_)
+            | Self::Cost(_)
+            | Self::Condition { .. }
+            | Self::FollowUpRules(_)
+            | Self::WorsenedRules(_) => None,
+        }
+    }
+
     pub(crate) fn as_cost(&self) -> Option<&FixSideEffect> {
         match self {
             Self::Cost(cost) => Some(cost),

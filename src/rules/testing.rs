@@ -11,11 +11,10 @@ use super::configured::ConfiguredRule;
 use super::context::{Context, Lifecycle};
 use super::door::Door;
 use super::example::expand_example_to_statefulset;
-use super::finding::Finding;
 use super::maxmemory::derivation::Derivation;
 use super::rule::{Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
-use super::violation::Violation;
+use super::violation::Finding;
 use crate::kubernetes::{
     Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, index_clients_by_service,
     scalar_to_string,
@@ -111,7 +110,7 @@ impl Fixture {
             let scene = Scene::new(&context, &workload, &component.object, &inventory);
             rule.check_scene(&scene.with_operator_component(&component), &mut findings);
         }
-        findings.into_iter().map(Violation::into_finding).collect()
+        findings.into_iter().map(Finding::into_plain_text).collect()
     }
 
     /// Links each server workload to the workload whose Sentinels monitor it, as `check` and `audit` do.
@@ -221,7 +220,7 @@ pub(crate) fn passes<R: Described>(fragment: &str) {
 #[track_caller]
 pub(crate) fn finds<R: Described>(fragment: &str, expected_text: &str) {
     let finding = single_finding::<R>(fragment);
-    assert!(finding.message.contains(expected_text), "{:?} is not in {:?}", expected_text, finding.message);
+    assert!(finding.message().contains(expected_text), "{:?} is not in {:?}", expected_text, finding.message());
 }
 
 /// Asserts that the rule `R` has exactly one finding, and that its fix is only displayed, for the user to apply.

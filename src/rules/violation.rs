@@ -1,12 +1,13 @@
-//! `Violation`, the form in which rules return a finding. It is converted to a [`Finding`] when it leaves the engine.
+//! [`Finding`], the result of a rule. Its message and advice stay data until somebody asks for their words.
 
-use std::borrow::{Borrow, Cow};
-use std::ops::{Deref, DerefMut};
+use std::borrow::Cow;
+
+use sha2::{Digest, Sha256};
 
 use super::context::Context;
 use super::cost::FixSideEffect;
 use super::door::Door;
-use super::finding::{Finding, Fix, Identity, Severity};
+use super::finding::{Fix, Identity, Related, Severity};
 use super::lines::AdviceSnippet;
 use super::precaution::Precaution;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks, format_message_with_remarks};
@@ -15,48 +16,76 @@ use super::rule_id::RuleId;
 use super::step::AdviceStep;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::purpose::{KnownPurpose, PurposeSource};
+use crate::workload::{FactName, Needs};
 
-/// A rule's finding whose message and advice are not formatted yet.
-///
-/// It dereferences to its [`Finding`] for the identity, the places and the edits. The texts of that `Finding` lack the
-/// container's name and the remarks, so show users the result of [`Violation::into_finding`].
+/// The name under which the rules return a [`Finding`].
+pub(crate) type Violation = Finding;
+
+/// A problem that a rule found in a workload, or a notice that a rule lacked the input to check it.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Violation {
-    finding: Finding,
-    /// The source of the server's purpose (declared or inferred), if the violation applies only because of that
+pub struct Finding {
+    /// The rule's id, or that of a [`Notice`](super::Notice).
+    pub rule: RuleId,
+    /// The severity of this finding, which is at most the severity in the rule's metadata.
+    pub severity: Severity,
+    /// The rule's own words for the problem, without the container's name and the remarks. Users get [`Self::message`].
+    pub(crate) problem: String,
+    /// The name or path in `problem` that is quoted from a configuration. Some recipients are not allowed to read it.
+    pub(crate) quoted: Option<String>,
+    /// The workload that the finding is about.
+    pub workload: ObjectRef,
+    /// The name of the container, volume or directive that the finding is about. The name is part of the finding's
+    /// identity, so it is never an index or a value.
+    pub subject: String,
+    /// The object and field that the finding points to.
+    pub at: Place,
+    /// Other places that are relevant to the finding.
+    pub(crate) related: Vec<Related>,
+    /// The fix for the problem, if there is one. Its description lacks the remarks that [`Self::advice`] adds.
+    pub fix: Option<Fix>,
+    /// The relative distance of the checked value from the allowed value: 0.5 means 50% too much or too little. It is 0
+    /// if the rule measures no value.
+    pub gap: f64,
+    /// For an `unknown-fact` notice, the missing input that would make the fact known.
+    pub needs: Option<Needs>,
+    /// The fact of the model that is unknown, if any.
+    pub(crate) fact: Option<FactName>,
+    /// The fact that the finding assumes without proof. Such a finding is never denied.
+    pub(crate) assumed_fact: Option<FactName>,
+    /// The source of the server's purpose (declared or inferred), if the finding applies only because of that
     /// purpose.
     pub(crate) purpose_source: Option<PurposeSource>,
-    /// True if the server's purpose makes the violation irrelevant. It is then reported only if the policy denies it.
+    /// True if the server's purpose makes the finding irrelevant. It is then reported only if the policy denies it.
     pub(crate) is_waived: bool,
-    /// True if only `check --before` can find this violation, although the rule also runs at admission.
+    /// True if only `check --before` can find this finding, although the rule also runs at admission.
     pub(crate) is_only_in_files: bool,
     /// True if the change may be right, but risks the keys of a declared queue or store, so that its owner must accept it.
     pub(crate) needs_consent: bool,
     /// The effect of the faulty redis.conf line on a server that loads it, if that is certain enough to deny the
     /// ConfigMap.
     pub(crate) when_loaded: Option<ConfigLoadEffect>,
-    /// The name of the container that the violation is about.
+    /// The name of the container that the finding is about.
     pub(crate) container: Option<String>,
     /// The display name of a component of an operator's resource. Messages show it in place of the container's name,
     /// which the user never wrote.
     component: Option<String>,
-    /// True if the violation would be less severe if the server had no replicas.
+    /// True if the finding would be less severe if the server had no replicas.
     pub(crate) is_worse_because_of_replicas: bool,
-    /// True if no policy may deny a request because of this violation.
+    /// True if no policy may deny a request because of this finding.
     pub(crate) is_never_denied: bool,
-    /// True if `plimsoll fix` writes none of the violation's suggestions, since only the user can decide on them.
+    /// True if `plimsoll fix` writes none of the finding's suggestions, since only the user can decide on them.
     pub(crate) needs_user_decision: bool,
     /// True if the server gets no default limit even when it is new, so that its owner must choose one.
     pub(crate) needs_own_limit: bool,
-    /// True if nothing is wrong, and the violation only carries an edit of `fix --memory`.
+    /// True if nothing is wrong, and the finding only carries an edit of `fix --memory`.
     pub(crate) is_resize: bool,
     pub(crate) remarks: Vec<ViolationRemark>,
     /// The manifest or script lines that implement the advice, shown for the user to copy.
     pub(crate) lines: Vec<AdviceSnippet>,
     /// The harm that following the advice can do to a running server.
     risk: Option<Cow<'static, str>>,
-    /// The consequence of the violation for the server, if the message does not state one.
+    /// The consequence of the finding for the server, if the message does not state one.
     effect: Option<&'static str>,
     container_prefix: ContainerPrefix,
     reason_style: ReasonStyle,
@@ -80,7 +109,18 @@ pub(crate) struct BriefText {
     pub(crate) advice: Option<String>,
 }
 
-/// The message of a violation as the rule writes it, with the container's name kept apart from the text.
+/// A finding's message, split into the problem and the assumptions that follow it. A report prints the assumptions only
+/// once for findings that it groups together.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct MessageWithAssumptions {
+    pub(crate) fault: String,
+    /// The short message without the assumption under which the manifest was rendered; `None` if there is no such
+    /// assumption.
+    pub(crate) without_caveat: Option<String>,
+    pub(crate) assumptions: Vec<ViolationRemark>,
+}
+
+/// The message of a finding as the rule writes it, with the container's name kept apart from the text.
 pub(crate) struct ViolationMessage {
     container: Option<String>,
     container_prefix: ContainerPrefix,
@@ -123,10 +163,67 @@ impl From<String> for ViolationMessage {
     }
 }
 
-impl Violation {
-    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: ViolationMessage) -> Self {
-        let finding = Finding::new(identity, severity, at, message.text);
-        Self { container: message.container, container_prefix: message.container_prefix, ..Self::from(finding) }
+impl Finding {
+    /// Creates a finding without a fix and without related places.
+    pub(crate) fn new(identity: Identity, severity: Severity, at: Place, message: impl Into<ViolationMessage>) -> Self {
+        let Identity { rule, workload, subject } = identity;
+        let ViolationMessage { container, container_prefix, text } = message.into();
+        Self {
+            rule,
+            severity,
+            problem: text,
+            quoted: None,
+            workload,
+            subject,
+            at,
+            related: Vec::new(),
+            fix: None,
+            gap: 0.0,
+            needs: None,
+            fact: None,
+            assumed_fact: None,
+            purpose_source: None,
+            is_waived: false,
+            is_only_in_files: false,
+            needs_consent: false,
+            when_loaded: None,
+            container,
+            component: None,
+            is_worse_because_of_replicas: false,
+            is_never_denied: false,
+            needs_user_decision: false,
+            needs_own_limit: false,
+            is_resize: false,
+            remarks: Vec::new(),
+            lines: Vec::new(),
+            risk: None,
+            effect: None,
+            reason_style: ReasonStyle::Parenthesis,
+            container_prefix,
+        }
+    }
+
+    /// Returns a hash that identifies the finding across runs: the first 32 hex digits of the SHA-256 of rule,
+    /// group/kind, namespace, name and subject, joined by NUL.
+    #[must_use]
+    pub fn fingerprint(&self) -> String {
+        let kind = format!("{}/{}", self.workload.group(), self.workload.kind);
+        let parts = [self.rule.as_str(), &kind, &self.workload.namespace, &self.workload.name, &self.subject];
+        let digest = Sha256::digest(parts.join("\0").as_bytes());
+        format!("{digest:.32x}")
+    }
+
+    /// Returns true if both findings have the same rule, workload and subject, for example before and after a change.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.rule == other.rule && self.workload == other.workload && self.subject == other.subject
+    }
+
+    /// Sets the missing input without which the finding's fact stays unknown.
+    #[must_use]
+    pub(crate) fn needs(mut self, needs: Needs) -> Self {
+        self.needs = Some(needs);
+        self
     }
 
     pub(crate) fn with_fix(mut self, fix: impl Into<Fix>) -> Self {
@@ -149,15 +246,15 @@ impl Violation {
     pub(crate) fn set_fix(&mut self, mut fix: Fix) {
         self.remarks.retain(|remark| !remark.is_about_fix());
         self.remarks.extend(std::mem::take(&mut fix.remarks));
-        self.finding.fix = Some(fix);
+        self.fix = Some(fix);
     }
 
     pub(crate) fn steps(&self) -> &[AdviceStep] {
-        self.finding.fix.as_ref().map_or(&[], |fix| &fix.steps)
+        self.fix.as_ref().map_or(&[], |fix| &fix.steps)
     }
 
     pub(crate) fn options(&self) -> &[AdviceOption] {
-        self.finding.fix.as_ref().map_or(&[], |fix| &fix.options)
+        self.fix.as_ref().map_or(&[], |fix| &fix.options)
     }
 
     /// Puts the steps that make each suggestion safe before that suggestion. `workload` is `None` if an operator or a
@@ -174,7 +271,7 @@ impl Violation {
         {
             self.remarks.push(ViolationRemark::Risk(risk.into_owned()));
         }
-        let Some(fix) = &mut self.finding.fix else { return };
+        let Some(fix) = &mut self.fix else { return };
         let mut is_changed = false;
         for remedy in &mut fix.options {
             if let AdviceOption::Suggestion(suggestion) = remedy {
@@ -208,7 +305,7 @@ impl Violation {
 
     /// Replaces the description of the fix with `advice`, which names the Helm values to set, and its options.
     pub(crate) fn set_helm_values_advice(&mut self, advice: String, options: Vec<AdviceOption>) {
-        if let Some(fix) = &mut self.finding.fix {
+        if let Some(fix) = &mut self.fix {
             fix.options = options;
             fix.description = advice;
         }
@@ -217,9 +314,9 @@ impl Violation {
 
     /// Rewrites the message, the advice and its caveats.
     pub(crate) fn rewrite_texts(&mut self, rewrite: impl Fn(&str) -> String) {
-        let mut texts = vec![&mut self.finding.message];
+        let mut texts = vec![&mut self.problem];
         texts.extend(&mut self.component);
-        texts.extend(self.finding.fix.as_mut().map(|fix| &mut fix.description));
+        texts.extend(self.fix.as_mut().map(|fix| &mut fix.description));
         for remark in &mut self.remarks {
             if let ViolationRemark::Caveat(text) | ViolationRemark::Detail(text) = remark {
                 texts.push(text);
@@ -245,7 +342,7 @@ impl Violation {
         });
     }
 
-    /// Removes the cost remarks from the violation and returns them, for a caller that shows the costs separately.
+    /// Removes the cost remarks from the finding and returns them, for a caller that shows the costs separately.
     pub(crate) fn take_cost_remarks(&mut self) -> Vec<FixSideEffect> {
         let costs = self.remarks.iter().filter_map(ViolationRemark::as_cost).cloned().collect();
         self.remarks.retain(|remark| remark.as_cost().is_none());
@@ -254,7 +351,7 @@ impl Violation {
 
     /// Turns the fix into advice for the user to apply by hand, using the fix's `by_hand` text if it has one.
     pub(crate) fn make_fix_manual(&mut self) {
-        let Some(fix) = &mut self.finding.fix else { return };
+        let Some(fix) = &mut self.fix else { return };
         if fix.by_hand.is_some() {
             self.remarks.retain(|remark| !remark.is_about_fix()); // The `by_hand` text already gives the reasons.
         }
@@ -264,42 +361,43 @@ impl Violation {
     }
 
     /// Replaces the fix with the text `advice`, for cases in which its edits would not help. The policy's action for
-    /// the violation stays the same.
+    /// the finding stays the same.
     pub(crate) fn replace_fix_with_advice(&mut self, advice: String) {
-        let Some(fix) = &mut self.finding.fix else { return };
+        let Some(fix) = &mut self.fix else { return };
         fix.description = advice;
         fix.edits.clear();
         fix.steps.clear();
         self.remarks.retain(|remark| !remark.is_about_fix());
     }
 
-    /// Adds a second place that helps to explain the violation, with a label for reports.
+    /// Adds a second place that helps to explain the finding, with a label for reports.
     pub(crate) fn with_related_place(mut self, place: Place, label: &str) -> Self {
-        self.finding = self.finding.related(place, label);
+        self.related.reserve_exact(1);
+        self.related.push(Related { place, label: label.to_owned() });
         self
     }
 
-    /// Sets the violation's severity, for a case that is less severe than the rule's default.
+    /// Sets the finding's severity, for a case that is less severe than the rule's default.
     pub(crate) fn with_severity(mut self, severity: Severity) -> Self {
-        self.finding.severity = severity;
+        self.severity = severity;
         self
     }
 
     /// Records the name or absolute path that the message or advice quotes and that may come from another object. Only
     /// that text is hidden from a user who may not read the object.
     pub(crate) fn with_quoted_text_to_redact(mut self, quoted: Option<String>) -> Self {
-        self.finding.quoted = quoted;
+        self.quoted = quoted;
         self
     }
 
-    /// Marks the violation as applying only because of the server's `purpose`. It is never denied if the purpose is
+    /// Marks the finding as applying only because of the server's `purpose`. It is never denied if the purpose is
     /// inferred.
     pub(crate) fn depending_on_purpose(mut self, purpose: &KnownPurpose) -> Self {
         self.purpose_source = Some(purpose.source);
         self
     }
 
-    /// Marks the violation as waived if `is_waived`: the server's purpose makes it irrelevant, or another rule reports
+    /// Marks the finding as waived if `is_waived`: the server's purpose makes it irrelevant, or another rule reports
     /// it.
     pub(crate) fn waived_if(mut self, is_waived: bool) -> Self {
         self.is_waived = is_waived;
@@ -318,27 +416,79 @@ impl Violation {
 
     /// Sets the gap, which measures how far the setting is from the nearest allowed value.
     pub(crate) fn with_gap_to_allowed_value(mut self, gap: f64) -> Self {
-        self.finding.gap = gap;
+        self.gap = gap;
         self
     }
 
-    /// Formats the violation as a [`Finding`] whose fix is only advised, not applied.
-    pub(crate) fn into_finding(mut self) -> Finding {
-        self.remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
-        self.into_finding_for_applied_fix()
+    /// Returns a one-line description of the problem.
+    #[must_use]
+    pub fn message(&self) -> String {
+        format_message_with_remarks(self.format_message_with_container_prefix(), &self.remarks)
     }
 
-    /// Formats the violation as a [`Finding`] with all remarks, including those that are shown only if the fix is
-    /// applied.
-    pub(crate) fn into_finding_for_applied_fix(mut self) -> Finding {
-        self.finding.message = format_message_with_remarks(self.format_message_with_container_prefix(), &self.remarks);
-        if let Some(fix) = &mut self.finding.fix {
+    /// Describes the fix as advice, with its reasons and caveats; `None` if there is no fix.
+    #[must_use]
+    pub fn advice(&self) -> Option<String> {
+        self.format_fix_with_remarks(ViolationRemark::is_shown_for_unapplied_fix)
+    }
+
+    /// Describes the fix with the remarks that `is_shown` selects; `None` if there is no fix.
+    pub(crate) fn format_fix_with_remarks(&self, is_shown: impl Fn(&ViolationRemark) -> bool) -> Option<String> {
+        let description = self.fix.as_ref()?.description.clone();
+        let remarks: Vec<ViolationRemark> = self.remarks.iter().filter(|&remark| is_shown(remark)).cloned().collect();
+        Some(format_advice_with_remarks(description, &remarks, self.reason_style))
+    }
+
+    /// Keeps the same message and advice as plain text, and drops the data behind them. A report can contain thousands
+    /// of findings, and the steps of advice are not redacted.
+    pub(crate) fn into_plain_text(mut self) -> Self {
+        self.problem = self.message();
+        (self.component, self.container_prefix, self.lines) = (None, ContainerPrefix::Absent, Vec::new());
+        let mut remarks = std::mem::take(&mut self.remarks);
+        remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
+        if let Some(fix) = &mut self.fix {
             fix.description =
-                format_advice_with_remarks(std::mem::take(&mut fix.description), &self.remarks, self.reason_style);
-            // The description says it all, and a report can contain thousands of fixes.
+                format_advice_with_remarks(std::mem::take(&mut fix.description), &remarks, self.reason_style);
             (fix.steps, fix.options) = (Vec::new(), Vec::new());
         }
-        self.finding
+        self
+    }
+
+    /// Borrows the message of a finding that [`Self::into_plain_text`] has returned.
+    pub(crate) fn plain_message(&self) -> &str {
+        debug_assert_eq!(self.problem, self.message());
+        &self.problem
+    }
+
+    /// Lists the texts that make up the message.
+    pub(crate) fn message_parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let remarks = self.remarks.iter_mut().filter(|remark| !remark.is_about_fix());
+        remarks.filter_map(ViolationRemark::text_mut).chain(self.component.as_mut()).chain([&mut self.problem])
+    }
+
+    /// Lists the texts that make up the advice.
+    pub(crate) fn advice_parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let remarks = self.remarks.iter_mut().filter(|remark| remark.is_about_fix());
+        remarks.filter_map(ViolationRemark::text_mut).chain(self.fix.as_mut().map(|fix| &mut fix.description))
+    }
+
+    /// Returns the message apart from its assumptions; `None` if it has none.
+    pub(crate) fn split_assumptions(&self) -> Option<MessageWithAssumptions> {
+        let is_assumption = |remark: &ViolationRemark| matches!(remark, ViolationRemark::Assumption(_));
+        if !self.remarks.iter().any(is_assumption) {
+            return None;
+        }
+        let (assumptions, others): (Vec<_>, Vec<_>) = self.remarks.iter().cloned().partition(is_assumption);
+        let fault = format_message_with_remarks(self.format_message_with_container_prefix(), &others);
+        Some(MessageWithAssumptions { fault, without_caveat: None, assumptions })
+    }
+
+    /// Adds the assumption under which the manifest was rendered, if any, and then splits the message.
+    pub(crate) fn add_rendering_assumption(&mut self, assuming: Option<&str>) -> Option<MessageWithAssumptions> {
+        let Some(assuming) = assuming else { return self.split_assumptions() };
+        let brief = self.format_brief_text().message.unwrap_or_else(|| self.message());
+        self.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
+        Some(MessageWithAssumptions { without_caveat: Some(brief), ..self.split_assumptions()? })
     }
 
     /// Sets the consequence for the server, for a message that states only what is wrong.
@@ -347,7 +497,7 @@ impl Violation {
         self
     }
 
-    /// Formats the violation for the brief text report: the message with its consequence, and the advice without the
+    /// Formats the finding for the brief text report: the message with its consequence, and the advice without the
     /// calculation of its value.
     pub(crate) fn format_brief_text(&self) -> BriefText {
         let mut brief = BriefText::default();
@@ -358,19 +508,17 @@ impl Violation {
             ));
         }
         // If the namespace lacks the capacity for the fix (`no_room`), the advice is not shortened.
-        if let Some(fix) = &self.finding.fix
-            && fix.no_room.is_none()
+        if self.fix.as_ref().is_some_and(|fix| fix.no_room.is_none())
             && self.remarks.iter().any(ViolationRemark::explains_fix_value)
         {
-            let mut remarks = self.remarks.clone();
-            remarks.retain(|remark| remark.is_shown_for_unapplied_fix() && !remark.explains_fix_value());
-            brief.advice = Some(format_advice_with_remarks(fix.description.clone(), &remarks, self.reason_style));
+            brief.advice = self
+                .format_fix_with_remarks(|remark| remark.is_shown_for_unapplied_fix() && !remark.explains_fix_value());
         }
         brief
     }
 
     fn format_message_with_container_prefix(&self) -> String {
-        let text = &self.finding.message;
+        let text = &self.problem;
         let container = self.container.as_deref().unwrap_or_default();
         match (&self.component, self.container_prefix) {
             (Some(component), ContainerPrefix::Subject) => format!("{component}: its container {text}"),
@@ -385,55 +533,35 @@ impl Violation {
     /// container's name if it is the operator's own container, but still names a container that the user added.
     pub(crate) fn prefix_message_with_component(&mut self, component_name: String, operator_container_name: &str) {
         if self.container.as_deref() != Some(operator_container_name) {
-            self.finding.message = self.format_message_with_container_prefix();
+            self.problem = self.format_message_with_container_prefix();
             self.container_prefix = ContainerPrefix::Absent;
         }
         self.component = Some(component_name);
     }
 }
 
-impl From<Finding> for Violation {
-    fn from(finding: Finding) -> Self {
-        Self {
-            finding,
-            purpose_source: None,
-            is_waived: false,
-            is_only_in_files: false,
-            needs_consent: false,
-            when_loaded: None,
-            container: None,
-            component: None,
-            is_worse_because_of_replicas: false,
-            is_never_denied: false,
-            needs_user_decision: false,
-            needs_own_limit: false,
-            is_resize: false,
-            remarks: Vec::new(),
-            lines: Vec::new(),
-            risk: None,
-            effect: None,
-            reason_style: ReasonStyle::Parenthesis,
-            container_prefix: ContainerPrefix::Absent,
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::Pointer;
+
+    #[test]
+    fn plain_text_has_the_same_words() {
+        let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
+        let at = Place::new(workload.clone(), Pointer::root());
+        let identity = Identity { rule: "maxmemory-missing".into(), workload, subject: "redis".to_owned() };
+        let message = ViolationMessage::with_container_as_subject("redis", "has no maxmemory");
+        let mut finding = Finding::new(identity, Severity::High, at, message).with_fix(Fix::display("set it"));
+        finding.remarks = vec![
+            ViolationRemark::Assumption("assuming one".to_owned()),
+            ViolationRemark::Reason("half of the limit".to_owned()),
+            ViolationRemark::Cost(FixSideEffect::NoSnapshots),
+        ];
+        assert_eq!(finding.split_assumptions().unwrap().fault, "container redis has no maxmemory");
+        let plain = finding.clone().into_plain_text();
+        for finding in [finding, plain.clone(), plain.into_plain_text()] {
+            assert_eq!(finding.message(), "container redis has no maxmemory (assuming one)");
+            assert_eq!(finding.advice().unwrap(), "set it (half of the limit)");
         }
-    }
-}
-
-impl Borrow<Finding> for Violation {
-    fn borrow(&self) -> &Finding {
-        &self.finding
-    }
-}
-
-impl Deref for Violation {
-    type Target = Finding;
-
-    fn deref(&self) -> &Finding {
-        &self.finding
-    }
-}
-
-impl DerefMut for Violation {
-    fn deref_mut(&mut self) -> &mut Finding {
-        &mut self.finding
     }
 }

@@ -48,7 +48,7 @@ fn list_failures(before: &State, after: &State, policies: &Policies) -> Vec<Find
         found.extend(list_new_findings(old, new, policies));
     }
     // These ask for consent to any restart or first bound of a declared queue or store, whichever advice brings it.
-    found.retain(|found| !found.needs_consent);
+    found.retain(|found| !found.finding.needs_consent);
     found.retain(|found| found.suppressed_by.is_none() && found.finding.severity >= Severity::Medium);
     found.into_iter().map(|found| found.finding).collect()
 }
@@ -122,7 +122,7 @@ impl Tally {
 
     fn add_fault(&mut self, advised: &FixableFinding, failure: &Finding, place: &str) {
         let kind = format!("{} fails for {}", advised.finding.rule, failure.rule);
-        self.faults.entry(kind).or_insert(format!("{place}: {}", failure.message));
+        self.faults.entry(kind).or_insert(format!("{place}: {}", failure.message()));
     }
 }
 

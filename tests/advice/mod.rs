@@ -90,7 +90,7 @@ fn each_fixed_example_passes_its_rule_under_every_profile() {
         for Input { name, objects } in list_examples("Fixed") {
             let state = State::of(objects, &setting.policies);
             let stays = state.findings.iter().find(|judged| judged.finding.rule.as_str() == name);
-            faults.extend(stays.map(|judged| format!("{name} under {profile}: {}", judged.finding.message)));
+            faults.extend(stays.map(|judged| format!("{name} under {profile}: {}", judged.finding.message())));
         }
     }
     assert!(faults.is_empty(), "{faults:#?}");

@@ -51,13 +51,13 @@ impl Outcome<'_> {
     pub(super) fn list_faults(&self) -> Vec<String> {
         let mut faults = Vec::new();
         if let Some(judged) = self.after.find(&self.advised.finding) {
-            faults.push(format!("the finding stays: {}", judged.finding.message));
+            faults.push(format!("the finding stays: {}", judged.finding.message()));
         }
         for Judged { finding, action, .. } in self.after.list_new(self.before) {
             if !self.advised.possible_follow_up_rules.contains(&finding.rule) {
-                faults.push(format!("it brings {} unannounced: {}", finding.rule, finding.message));
+                faults.push(format!("it brings {} unannounced: {}", finding.rule, finding.message()));
             } else if *action == Action::Deny && self.before.findings.iter().all(|old| old.action != Action::Deny) {
-                faults.push(format!("the webhook then denies it for {}: {}", finding.rule, finding.message));
+                faults.push(format!("the webhook then denies it for {}: {}", finding.rule, finding.message()));
             }
         }
         let (olds, news) = (self.before.set.redis_workloads(), self.after.set.redis_workloads());
@@ -77,9 +77,9 @@ impl Outcome<'_> {
             judge_manifest_change(policies, part, before, new.inventory_without_operator_objects())
         });
         // A declared queue or store needs consent to any restart or first bound, whichever advice brings it.
-        let mut harms = harms.iter().filter(|harm| !harm.needs_consent).map(|harm| &harm.finding);
+        let mut harms = harms.iter().filter(|harm| !harm.finding.needs_consent).map(|harm| &harm.finding);
         let harm = harms.find(|harm| harm.severity >= Severity::Medium && !self.averts(&harm.rule))?;
-        Some(format!("the update does harm by {}: {}", harm.rule, harm.message))
+        Some(format!("the update does harm by {}: {}", harm.rule, harm.message()))
     }
 
     fn averts(&self, rule: &str) -> bool {

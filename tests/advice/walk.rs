@@ -160,7 +160,7 @@ fn take_less(workload: &ManifestWorkload, advised: &FixableFinding, alternative:
         .workload
         .containers
         .iter()
-        .any(|it| it.role == Role::Sentinel && advised.container.as_ref() == Some(&it.name))
+        .any(|it| it.role == Role::Sentinel && advised.finding.container.as_ref() == Some(&it.name))
     {
         return None;
     }

@@ -48,15 +48,15 @@ fn finding(profile: &str, name: &str, rule: &str) -> Option<Judged> {
 }
 
 /// What a finding says, and what fixes it.
-fn told(judged: Judged) -> String {
-    let fix = judged.finding.fix.map_or(String::new(), |fix| format!("; {}", fix.description));
-    format!("{} {}: {}{fix}", judged.finding.severity, judged.finding.rule, judged.finding.message)
+fn told(judged: &Judged) -> String {
+    let fix = judged.finding.advice().map_or(String::new(), |advice| format!("; {advice}"));
+    format!("{} {}: {}{fix}", judged.finding.severity, judged.finding.rule, judged.finding.message())
 }
 
 #[track_caller]
 fn finds(name: &str, rule: &str, says: &str) {
     let judged = finding("baseline", name, rule).unwrap_or_else(|| panic!("no {rule} on {name}"));
-    let told = told(judged);
+    let told = told(&judged);
     assert!(told.contains(says), "{says:?} is not in {told:?}");
 }
 

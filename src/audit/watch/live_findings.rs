@@ -95,7 +95,7 @@ impl TrackedFinding {
             None => self.rounds_present >= ROUNDS_TO_CONFIRM,
             Some(_) if self.rounds_since_update >= ROUNDS_TO_REFRESH => true,
             Some(_) if finding.severity != before.severity => false,
-            Some(reported) => finding.message == before.message || finding.severity != reported.finding.severity,
+            Some(reported) => finding.message() == before.message() || finding.severity != reported.finding.severity,
         };
         if should_update_report {
             self.reported = Some(current.clone());
@@ -133,7 +133,7 @@ mod tests {
             let (round, mut judged) = (LiveQueryRound { number, ..LiveQueryRound::default() }, found.clone());
             findings.replace_with_confirmed_findings(&round, &mut found.clone());
             findings.replace_with_confirmed_findings(&round, &mut judged);
-            shown.push_str(judged.first().map_or("-", |judged| judged.finding.message.as_str()));
+            shown.push_str(judged.first().map_or("-", |judged| judged.finding.plain_message()));
         }
         shown
     }

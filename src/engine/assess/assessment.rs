@@ -1,5 +1,4 @@
-//! A finding with all the engine's data about it. An `Assessment` becomes a [`Finding`] only when it leaves the
-//! engine.
+//! A finding with its policy, and with the reasons why its fix is withheld.
 
 use serde_json::Value;
 
@@ -7,7 +6,7 @@ use super::withhold_reason::{FieldBlocker, WithholdReason};
 use crate::operators::ResourceField;
 use crate::policy::{Action, DeliveryMode, Exception, Mode, Policies, Policy, Replaces};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Applicability, Derived, Edit, Finding, Fix, OwnedValues, Violation, Withheld};
+use crate::rules::{self, Applicability, Derived, Edit, Finding, Fix, OwnedValues, Withheld};
 
 /// A finding on one component.
 #[derive(Clone)]
@@ -15,9 +14,9 @@ pub(crate) struct Assessment<'p> {
     /// The index of the component.
     pub(crate) component_index: usize,
     pub(crate) policy: &'p Policy,
-    /// The rule's finding. Its fix lacks `withheld` and `no_room`, which [`Assessment::into_violation`] derives from
+    /// The rule's finding. Its fix lacks `withheld` and `no_room`, which [`Assessment::into_finding`] derives from
     /// `withhold_reasons`.
-    pub(crate) violation: Violation,
+    pub(crate) violation: Finding,
     /// The reasons why the fix is withheld, in the order in which they were found.
     pub(crate) withhold_reasons: Vec<WithholdReason>,
     /// True for a master whose replicas are in another workload. Admission doesn't look up those replicas.
@@ -47,8 +46,8 @@ impl FieldWrite {
 }
 
 impl<'p> Assessment<'p> {
-    /// Creates the assessment of a rule's violation.
-    pub(crate) fn new(policy: &'p Policy, mut violation: Violation) -> Self {
+    /// Creates the assessment of a rule's finding.
+    pub(crate) fn new(policy: &'p Policy, mut violation: Finding) -> Self {
         Self {
             component_index: 0,
             policy,
@@ -59,8 +58,8 @@ impl<'p> Assessment<'p> {
         }
     }
 
-    /// Converts into the violation, with the withhold reasons copied into its fix.
-    pub(crate) fn into_violation(mut self) -> Violation {
+    /// Converts into the finding, with the withhold reasons copied into its fix.
+    pub(crate) fn into_finding(mut self) -> Finding {
         // A fix without edits is only advice, so there is nothing to withhold.
         if let Some(fix) = &mut self.violation.fix
             && !fix.edits.is_empty()
@@ -74,11 +73,6 @@ impl<'p> Assessment<'p> {
                 .map(str::to_owned);
         }
         self.violation
-    }
-
-    /// Converts into a `Finding`.
-    pub(crate) fn into_finding(self) -> Finding {
-        self.into_violation().into_finding()
     }
 
     /// Adds a reason to withhold the fix. Messages show the last reason.
@@ -222,8 +216,8 @@ impl<'p> Assessment<'p> {
     }
 }
 
-/// Removes `withheld` and `no_room` from the violation's fix, and returns them as withhold reasons.
-fn take_withhold_reasons(violation: &mut Violation) -> Vec<WithholdReason> {
+/// Removes `withheld` and `no_room` from the finding's fix, and returns them as withhold reasons.
+fn take_withhold_reasons(violation: &mut Finding) -> Vec<WithholdReason> {
     let mut reasons = Vec::new();
     if let Some(fix) = &mut violation.fix {
         reasons.extend(fix.withheld.take().map(WithholdReason::Risk));
@@ -248,7 +242,7 @@ mod tests {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let at = Place::new(workload.clone(), Pointer::root());
         let identity = Identity { rule: "memory-request-below-limit".into(), workload, subject: "redis".to_owned() };
-        let violation = Violation::new(identity, Severity::High, at, String::new().into()).with_fix(fix);
+        let violation = Finding::new(identity, Severity::High, at, String::new()).with_fix(fix);
         Assessment::new(policies.of(&Target::namespace("shop")), violation)
     }
 

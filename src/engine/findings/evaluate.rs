@@ -153,7 +153,7 @@ fn run_custom_rules(
     for rule in policy.custom.iter().filter(|rule| rule.action() != Action::Off) {
         rule.add_finding_if_expression_is_false_or_fails(&context, &mut findings, workload);
     }
-    findings.into_iter().map(Violation::from).collect()
+    findings
 }
 
 /// Withholds a fix that changes a memory request which the container reads through a `resourceFieldRef`. The container

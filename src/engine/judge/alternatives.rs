@@ -73,9 +73,7 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
     assessment: &Assessment,
     chart: Option<&ChartMessages>,
 ) -> Option<Vec<Alternative>> {
-    let mut violation = assessment.violation.clone();
-    violation.take_cost_remarks();
-    let fix = violation.into_finding().fix.filter(|fix| fix.applicability != Applicability::Display)?;
+    let fix = assessment.violation.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display)?;
     if fix.edits.is_empty()
         || !(assessment.is_directive_delivery_allowed() || assessment.policy.delivery == DeliveryMode::ConfigMap)
     {
@@ -84,8 +82,8 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
     let trust = if assessment.has_safe_fix() { FixTrust::Safe } else { FixTrust::Unsafe };
     let mut alternatives = vec![Alternative {
         trust,
-        description: fix.description,
-        edits: fix.edits,
+        description: assessment.violation.format_fix_with_remarks(|remark| remark.as_cost().is_none())?,
+        edits: fix.edits.clone(),
         fields: list_operator_fields_to_set(assessment),
         capacity_shortage: assessment.capacity_shortage_reason().map(str::to_owned),
         needs_config_map: !assessment.is_directive_delivery_allowed(),

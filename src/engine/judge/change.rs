@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::assumptions::MessageWithAssumptions;
 use super::ignore::suppress_findings_and_report_unused_ignores;
 use super::resource::ResourceComponent;
 use crate::engine::assess::assessment::Assessment;
@@ -50,12 +49,11 @@ pub(crate) fn judge_manifest_change(
         }
         // A harmful change also fails a run with `--fail-on`.
         let counted_action = (assessment.violation.severity >= Severity::Medium).then_some(Action::Deny);
-        let assumed = MessageWithAssumptions::from_violation(&assessment.violation);
-        let needs_consent = assessment.violation.needs_consent;
+        let assumed = assessment.violation.split_assumptions();
         let is_advisory = policy.is_advisory(&assessment.violation.rule);
         let exception = assessment.find_exception_title(policies);
         let mut judged = Judged::new(
-            assessment.into_finding(),
+            assessment.into_finding().into_plain_text(),
             changed.provenance.cap_action_if_unserved_or_assumed(action),
             exception,
         );
@@ -65,7 +63,7 @@ pub(crate) fn judge_manifest_change(
             changed.resource,
         );
         changed.provenance.suppress_if_ignored(&mut judged);
-        findings.push(Judged { counted_action, is_advisory, assumed, needs_consent, ..judged });
+        findings.push(Judged { counted_action, is_advisory, assumed, ..judged });
     }
     findings
 }

@@ -21,7 +21,6 @@ use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text_at};
 use crate::policy::{Action, Policies};
-use crate::purpose::PurposeSource;
 use crate::rules::OperatorChartMessages;
 use crate::rules::lines::AdviceSnippet;
 use crate::rules::{Finding, RuleId};
@@ -31,25 +30,20 @@ use crate::workload::{Surroundings, Workload};
 #[derive(Debug, Clone)]
 pub(crate) struct FixableFinding {
     pub(crate) finding: Finding,
-    /// The name of the container that the finding is about.
-    pub(crate) container: Option<String>,
     /// The action that the policy sets for the finding; `None` if the finding can't fail a run.
     pub(crate) action: Option<Action>,
-    /// The source of the workload's purpose (cache, queue or store), if the finding depends on the purpose.
-    pub(crate) purpose_source: Option<PurposeSource>,
     /// The rules that may report new findings once a suggestion is applied.
     pub(crate) possible_follow_up_rules: Vec<RuleId>,
     /// The fix first, and then the suggestions in the order of the advice. Empty if the user has to decide.
     pub(crate) alternatives: Vec<Alternative>,
     /// The lines that the user can write to implement a choice that Plimsoll leaves to the user.
     pub(crate) lines: Vec<AdviceSnippet>,
-    pub(crate) is_resize: bool,
 }
 
 impl FixableFinding {
     /// Names the reason for the fix: its rule, or the option that asked for it.
     pub(crate) fn label(&self) -> &str {
-        if self.is_resize { "--memory" } else { &self.finding.rule }
+        if self.finding.is_resize { "--memory" } else { &self.finding.rule }
     }
 
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
@@ -59,13 +53,10 @@ impl FixableFinding {
             alternative.costs.clone_from(&costs);
         }
         Self {
-            container: assessment.violation.container.clone(),
-            is_resize: assessment.violation.is_resize,
             action: can_fail.then(|| assessment.policy.action_and_fallback_for(&assessment.violation).0),
-            purpose_source: assessment.violation.purpose_source,
             possible_follow_up_rules: assessment.violation.list_follow_up_rules().to_vec(),
             lines: std::mem::take(&mut assessment.violation.lines),
-            finding: assessment.into_finding(),
+            finding: assessment.into_finding().into_plain_text(),
             alternatives,
         }
     }

@@ -1,7 +1,6 @@
 //! Judges objects outside admission: manifests in files, and objects that are stored in a cluster.
 
 pub(super) mod alternatives;
-pub(super) mod assumptions;
 pub(super) mod change;
 mod creation;
 pub(super) mod exceptions;

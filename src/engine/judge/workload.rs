@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::assumptions::MessageWithAssumptions;
 use super::creation::SimulatedCreate;
 use super::outside_admission::with_assessor_outside_admission;
 use super::provenance::Provenance;
@@ -21,7 +20,7 @@ use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
 use crate::rules::OperatorChartMessages;
-use crate::rules::{Applicability, Edit};
+use crate::rules::{Applicability, Edit, Finding, ViolationRemark};
 use crate::workload::Workload;
 
 /// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has
@@ -94,23 +93,32 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         };
         let suppressed_by = assessment.find_exception_title(policies);
         let action = provenance.cap_action_if_unserved_or_assumed(action);
-        let assumed = MessageWithAssumptions::add_rendering_assumption(&mut assessment.violation, provenance.assuming);
+        let assumed = assessment.violation.add_rendering_assumption(provenance.assuming);
         let counts_as_denied = action != Action::Mutate && is_proved_denial(policies, &assessment);
         let is_advisory = assessment.policy.is_advisory(&assessment.violation.rule);
-        let violation = assessment.into_violation();
-        let brief = violation.format_brief_text();
-        let judged = Judged {
+        let mut finding = assessment.into_finding();
+        mark_fix_unsafe_if_over_capacity(&mut finding);
+        findings.push(Judged {
             patches,
             unapplied,
             counted_action: counts_as_denied.then_some(Action::Deny),
             is_advisory,
             assumed,
-            brief,
-            ..Judged::new(violation.into_finding(), action, suppressed_by)
-        };
-        findings.push(judged.mark_fix_unsafe_if_over_capacity());
+            brief: finding.format_brief_text(),
+            ..Judged::new(finding.into_plain_text(), action, suppressed_by)
+        });
     }
     findings
+}
+
+/// Marks a fix that exceeds the available capacity as unsafe, because applying it by hand would lose Pods too.
+fn mark_fix_unsafe_if_over_capacity(finding: &mut Finding) {
+    let Some(fix) = &mut finding.fix else { return };
+    let Some(reason) = &fix.no_room else { return };
+    finding.remarks.push(ViolationRemark::FixAssumption(format!("if the namespace has room: {reason}")));
+    if fix.applicability == Applicability::Safe {
+        fix.applicability = Applicability::Unsafe;
+    }
 }
 
 fn rewrite_as_helm_values(chart: &ChartMessages, assessment: &mut Assessment, action: Action) {

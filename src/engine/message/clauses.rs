@@ -10,17 +10,17 @@ pub(crate) fn format_problem_with_location(finding: &Finding, target: &ObjectRef
         "{}{}{}",
         format_workload_prefix(finding, target),
         format_config_line_prefix(finding, target),
-        finding.message
+        finding.message()
     )
 }
 
 /// Returns the clauses that describe a finding's fix, and the reason why the fix was not applied.
 fn list_fix_clauses(finding: &Finding) -> Vec<String> {
-    let Some(fix) = &finding.fix else { return Vec::new() };
+    let (Some(fix), Some(advice)) = (&finding.fix, finding.advice()) else { return Vec::new() };
     if let Some(why) = &fix.no_room {
         return vec![format!("not fixed: {why}")];
     }
-    let Some(Withheld { why, is_adoptable }) = &fix.withheld else { return vec![fix.description.clone()] };
+    let Some(Withheld { why, is_adoptable }) = &fix.withheld else { return vec![advice] };
     // `adopt` can't change the servers of an operator.
     let adopt = if !is_adoptable {
         String::new()
@@ -29,13 +29,13 @@ fn list_fix_clauses(finding: &Finding) -> Vec<String> {
     } else {
         format!(", or annotate {ADOPT}=true")
     };
-    vec![format!("{}{adopt}", fix.description), format!("not applied: {why}")]
+    vec![format!("{advice}{adopt}"), format!("not applied: {why}")]
 }
 
 /// Describes a finding's fix and why it was not applied, in whole sentences for a denial; `None` if there is no fix.
 pub(crate) fn format_fix_advice(finding: &Finding) -> Option<String> {
     let fix = finding.fix.as_ref()?;
-    let mut advice = fix.description.clone();
+    let mut advice = finding.advice()?;
     if fix.withheld.as_ref().is_some_and(|withheld| withheld.is_adoptable) {
         advice = format!("{advice}, or annotate the {} with `{ADOPT}: \"true\"`", finding.workload.kind);
     }

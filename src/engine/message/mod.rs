@@ -38,7 +38,7 @@ pub(crate) fn group_findings<'f>(findings: &[&'f Finding]) -> Vec<ReportedFindin
                 needed.push(needs);
                 let with_same_needs = findings.iter().filter(|other| other.needs.as_ref() == Some(needs));
                 let facts: Vec<FactName> = with_same_needs.filter_map(|other| other.fact).collect();
-                let text = if facts.len() == 1 { finding.message.clone() } else { format_unknown_facts(&facts, needs) };
+                let text = if facts.len() == 1 { finding.message() } else { format_unknown_facts(&facts, needs) };
                 reported.push(ReportedFinding::Unseen(text));
             }
             None => reported.push(ReportedFinding::Finding(finding)),

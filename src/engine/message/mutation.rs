@@ -3,7 +3,7 @@
 use super::changes::format_fix_summary;
 use super::fit_warnings_to_api_limits;
 use super::overridden::warn_of_overridden_user_changes;
-use super::warning::format_brief_violation_warnings;
+use super::warning::format_brief_warnings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::capacity::namespace::find_quota_on_requests;
 use crate::engine::mutate::patched::{Mutation, verdict_from_patch};
@@ -22,7 +22,7 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
     unfixed.retain(|assessment| should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed));
     drop_duplicate_refuses_writes_cost(&mut fixed, &unfixed);
     update_maxmemory_in_default_limit_cost(&mut fixed);
-    let reported: Vec<Violation> = unfixed.into_iter().map(Assessment::into_violation).collect();
+    let reported: Vec<Violation> = unfixed.into_iter().map(Assessment::into_finding).collect();
 
     let mut verdict = verdict_from_patch(patch::diff(&review.request.object, &object), &fixed);
     if !review.is_simulation() {
@@ -33,7 +33,7 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
         warnings.extend(format_fix_summary(&fixed, target, gitops, quota.as_deref()));
         warnings.extend(side_effects);
         for violation in &reported {
-            warnings.extend(format_brief_violation_warnings(violation, target, &|_| {}));
+            warnings.extend(format_brief_warnings(violation, target));
         }
         if review.policy(policies).is_some_and(|policy| policies.effective_mode_of_policy(policy) != Mode::Observe) {
             warnings.extend(warn_of_overridden_user_changes(review, &object, &fixed));
@@ -41,7 +41,7 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
         verdict.warnings = fit_warnings_to_api_limits(warnings);
     }
     for violation in reported {
-        verdict.judged.push(Judged::new(violation.into_finding(), Action::Warn, None));
+        verdict.judged.push(Judged::new(violation.into_plain_text(), Action::Warn, None));
     }
     verdict
 }

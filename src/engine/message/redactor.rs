@@ -76,32 +76,44 @@ impl<'a> Redactor<'a> {
         remaining > 0 && json_contains_text(self.reviewed_object, word)
     }
 
-    /// Redacts from `finding` all text that only other objects contain. Numbers and Plimsoll's own wording stay.
+    /// Redacts from the message and the advice of `finding` all text that only other objects contain. Numbers and
+    /// Plimsoll's own wording stay.
     pub(crate) fn redact_finding(&self, finding: &mut Finding) {
-        if let Some(path) = finding.quoted.take_if(|quoted| quoted.starts_with('/')) {
-            self.redact_path(finding, &path);
-        }
+        self.redact_quoted_path(finding);
         if finding.rule.is_custom() && self.reads_other_objects {
             self.redact_model_text_from_custom_finding(finding);
         }
         // Text that the finding quotes is hidden unless the reviewed object has it. A variable or a script may have copied it
         // from another object.
-        if let Some(quoted) = finding.quoted.take().filter(|quoted| !self.is_in_reviewed_object(quoted))
-            && let Some((before, after)) = finding.message.rsplit_once(&format!("{quoted}:"))
+        if let Some(quoted) = finding.quoted.take_if(|quoted| !quoted.starts_with('/'))
+            && !self.is_in_reviewed_object(&quoted)
+            && let Some((before, after)) = finding.problem.rsplit_once(&format!("{quoted}:"))
         {
-            finding.message = format!("{before}{REDACTED}:{after}");
+            finding.problem = format!("{before}{REDACTED}:{after}");
         }
-        self.redact_needs(&mut finding.message, finding.needs.as_mut());
-        if let Some(fix) = &mut finding.fix {
-            self.redact_needs(&mut fix.description, fix.needs.as_mut());
+        if let Some(needs) = finding.needs.take() {
+            finding.needs = Some(self.redact_needs(finding.message_parts_mut(), &needs));
+        }
+        if let Some(needs) = finding.fix.as_mut().and_then(|fix| fix.needs.take()) {
+            let shown = self.redact_needs(finding.advice_parts_mut(), &needs);
+            if let Some(fix) = &mut finding.fix {
+                fix.needs = Some(shown);
+            }
+        }
+    }
+
+    /// Redacts the path that `finding` quotes. Advice that is worded again from its options needs this again.
+    pub(crate) fn redact_quoted_path(&self, finding: &mut Finding) {
+        if let Some(path) = finding.quoted.clone().filter(|quoted| quoted.starts_with('/')) {
+            self.redact_path(finding, &path);
         }
     }
 
     fn redact_path(&self, finding: &mut Finding, path: &str) {
         let shown = self.redact_segments_not_in_object(path);
-        for text in finding.fix.iter_mut().map(|fix| &mut fix.description).chain([&mut finding.message]) {
-            *text = replace_at_word_boundaries(text, path, &shown);
-        }
+        let redact = |text: &mut String| *text = replace_at_word_boundaries(text, path, &shown);
+        finding.message_parts_mut().for_each(redact);
+        finding.advice_parts_mut().for_each(redact);
     }
 
     /// Redacts the free text that a custom rule's expression can read from a model: the names in its `Needs`, and its
@@ -109,7 +121,7 @@ impl<'a> Redactor<'a> {
     fn redact_model_text_from_custom_finding(&self, finding: &mut Finding) {
         for model in &self.models {
             for unknown in &model.unknown {
-                self.redact_needs(&mut finding.message, Some(&mut unknown.needs.clone()));
+                self.redact_needs(finding.message_parts_mut(), &unknown.needs);
             }
             for storage in model.containers.iter().filter_map(|container| container.storage.as_ref()) {
                 if let Some(directory) = storage.directory.value() {
@@ -119,14 +131,15 @@ impl<'a> Redactor<'a> {
         }
     }
 
-    /// Redacts other objects' text from the names in `needs`, and from the description of `needs` in `text`.
-    fn redact_needs(&self, text: &mut String, needs: Option<&mut Needs>) {
-        let Some(needs) = needs else { return };
+    /// Redacts other objects' text from the description of `needs` in `texts`, and returns `needs` without that text.
+    fn redact_needs<'t>(&self, texts: impl Iterator<Item = &'t mut String>, needs: &Needs) -> Needs {
         let shown = needs.with_names(&|name| self.redact_segments_not_in_object(name));
-        *text = text
-            .replace(&needs.format_reason_for_unknown_fact(), &shown.format_reason_for_unknown_fact())
-            .replace(&needs.to_string(), &shown.to_string());
-        *needs = shown;
+        for text in texts {
+            *text = text
+                .replace(&needs.format_reason_for_unknown_fact(), &shown.format_reason_for_unknown_fact())
+                .replace(&needs.to_string(), &shown.to_string());
+        }
+        shown
     }
 
     /// Redacts `finding` and also its subject, for output that shows the subject. A subject may be a word from a
@@ -196,7 +209,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::{ObjectRef, Place, Pointer};
     use crate::rules::testing::{Fixture, with_file};
-    use crate::rules::{self, Fix, Identity, RuleId, Severity, UNKNOWN_FACT};
+    use crate::rules::{self, Fix, Identity, RuleId, Severity, UNKNOWN_FACT, ViolationRemark};
 
     /// Returns a redactor for an object that reads a ConfigMap.
     fn redactor_for(own: &Value) -> Redactor<'_> {
@@ -215,7 +228,7 @@ mod tests {
     }
 
     fn message_and_fix(finding: &Finding) -> String {
-        format!("{}; {}", finding.message, finding.fix.as_ref().map_or("", |fix| &fix.description))
+        format!("{}; {}", finding.message(), finding.advice().unwrap_or_default())
     }
 
     /// The reviewed object contains the whole example, so any redacted word would be the rule's own text.
@@ -259,13 +272,23 @@ mod tests {
     #[test]
     fn keeps_quoted_path_inside_a_longer_word() {
         let mut finding = build_finding(UNKNOWN_FACT.into(), "/purpose is read-only")
-            .fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
+            .with_fix(Fix::display("mount (/purpose), or annotate it with `plimsoll.dev/purpose: cache`"));
         finding.quoted = Some("/purpose".to_owned());
         redactor_for(&Value::Null).redact_finding(&mut finding);
         assert_eq!(
             message_and_fix(&finding),
             "/… is read-only; mount (/…), or annotate it with `plimsoll.dev/purpose: cache`"
         );
+    }
+
+    #[test]
+    fn redacts_quoted_path_in_remarks() {
+        let mut finding = build_finding(UNKNOWN_FACT.into(), "it is read-only").with_fix(Fix::display("mount it"));
+        finding.remarks =
+            vec![ViolationRemark::Detail("at /hidden".to_owned()), ViolationRemark::Caveat("keep /hidden".to_owned())];
+        finding.quoted = Some("/hidden".to_owned());
+        redactor_for(&Value::Null).redact_finding(&mut finding);
+        assert_eq!(message_and_fix(&finding), "it is read-only; at /…; mount it; keep /…");
     }
 
     #[test]
@@ -277,7 +300,7 @@ mod tests {
         let message = "use /srv/files, not /hidden/folder";
         let mut finding = build_finding(RuleId::custom("house", "paths"), message);
         Redactor::for_object(own, [&model], inventory).redact_finding(&mut finding);
-        assert_eq!(finding.message, "use /srv/files, not /…/…");
+        assert_eq!(finding.message(), "use /srv/files, not /…/…");
     }
 
     #[test]
@@ -294,7 +317,7 @@ mod tests {
         let mut finding = Finding::new(identity, Severity::Info, at, message).needs(needs);
         quotes.redact_finding_and_subject(&mut finding);
         let shown = "the text of /…/… after the value that maxmemory-policy gets at startup";
-        assert_eq!(finding.message, format!("cannot determine maxmemory-policy: depends on {shown}"));
+        assert_eq!(finding.message(), format!("cannot determine maxmemory-policy: depends on {shown}"));
         assert_eq!(finding.needs.unwrap().to_string(), shown);
     }
 

@@ -6,67 +6,50 @@
 use super::clauses::list_problem_and_fix_clauses;
 use crate::kubernetes::ObjectRef;
 use crate::operators::find_operator_of_resource;
-use crate::rules::{Finding, Violation, ViolationRemark};
+use crate::rules::{Finding, ViolationRemark};
 
 /// The API server never truncates a warning of up to 256 characters, regardless of the total length of all warnings.
 pub(super) const MAX_WARNING_LENGTH: usize = 256;
 
-/// Formats the warnings for an unfixed violation. `redact` removes the text that the user is not allowed to read.
-pub(crate) fn warn_of_unfixed_violation(
-    violation: &Violation,
-    target: &ObjectRef,
-    redact: &dyn Fn(&mut Finding),
-) -> Vec<String> {
-    let mut violation = violation.clone();
-    violation.remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
-    format_shortened_warnings(&mut violation, &|mut finding| {
-        redact(&mut finding);
-        list_problem_and_fix_clauses(&finding, target)
-    })
+/// Formats the warnings for a finding that stays unfixed.
+pub(crate) fn warn_of_unfixed_finding(finding: &Finding, target: &ObjectRef) -> Vec<String> {
+    let mut shown = finding.clone();
+    shown.remarks.retain(ViolationRemark::is_shown_for_unapplied_fix);
+    format_shortened_warnings(&mut shown, &|shown| list_problem_and_fix_clauses(shown, target))
 }
 
-/// Formats the warnings for an unfixed `Finding`, whose text is final and so can't be shortened.
-pub(crate) fn warn_of_unfixed_finding_unshortened(finding: &Finding, target: &ObjectRef) -> Vec<String> {
-    pack_clauses_into_warnings(&finding.rule, list_problem_and_fix_clauses(finding, target))
-}
-
-/// Formats the warnings for a violation that was fixed.
-pub(crate) fn warn_of_fixed_violation(violation: &Violation) -> Vec<String> {
-    let mut shown = violation.clone();
-    let mut warnings = format_shortened_warnings(&mut shown, &|finding| {
-        let change = finding.fix.map(|fix| fix.description).unwrap_or_default();
-        vec![finding.message, format!("fixed: {change}")]
+/// Formats the warnings for a finding that was fixed.
+pub(crate) fn warn_of_fixed_finding(finding: &Finding) -> Vec<String> {
+    let mut shown = finding.clone();
+    let mut warnings = format_shortened_warnings(&mut shown, &|shown| {
+        vec![shown.message(), format!("fixed: {}", shown.format_fix_with_remarks(|_| true).unwrap_or_default())]
     });
-    for remark in &violation.remarks {
+    for remark in &finding.remarks {
         if matches!(remark, ViolationRemark::WriteRate(_)) && !shown.remarks.contains(remark) {
-            warnings.push(format!("{}: with that maxmemory {remark}", violation.rule));
+            warnings.push(format!("{}: with that maxmemory {remark}", finding.rule));
         }
     }
     warnings
 }
 
-/// Removes explanatory remarks from `violation` until it fits one warning, if possible, and returns the warnings. If
+/// Removes explanatory remarks from `finding` until it fits one warning, if possible, and returns the warnings. If
 /// the full text is too long, each cost gets its own warning.
-fn format_shortened_warnings(violation: &mut Violation, list_clauses: &dyn Fn(Finding) -> Vec<String>) -> Vec<String> {
-    let format_warnings = |violation: &Violation| {
-        pack_clauses_into_warnings(&violation.rule, list_clauses(violation.clone().into_finding_for_applied_fix()))
-    };
-    let unshortened = format_warnings(violation);
-    if unshortened.len() == 1 || violation.remarks.is_empty() {
+fn format_shortened_warnings(finding: &mut Finding, list_clauses: &dyn Fn(&Finding) -> Vec<String>) -> Vec<String> {
+    let format_warnings = |finding: &Finding| pack_clauses_into_warnings(&finding.rule, list_clauses(finding));
+    let unshortened = format_warnings(finding);
+    if unshortened.len() == 1 || finding.remarks.is_empty() {
         return unshortened;
     }
-    let costs = violation.take_cost_remarks();
-    if format_warnings(violation).len() > 1 {
-        violation
-            .remarks
-            .retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Preset(_)));
+    let costs = finding.take_cost_remarks();
+    if format_warnings(finding).len() > 1 {
+        finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Preset(_)));
     }
-    if format_warnings(violation).len() > 1 {
-        violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::Reason(_)));
+    if format_warnings(finding).len() > 1 {
+        finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::Reason(_)));
     }
-    let mut warnings = format_warnings(violation);
+    let mut warnings = format_warnings(finding);
     for cost in costs {
-        warnings.push(format!("{}: cost: {cost}", violation.rule));
+        warnings.push(format!("{}: cost: {cost}", finding.rule));
     }
     warnings
 }
@@ -101,22 +84,15 @@ pub(crate) fn object_name_or_kind(object: &ObjectRef) -> &str {
     if object.name.is_empty() { &object.kind } else { &object.name }
 }
 
-/// Formats the warnings for a violation in the brief style. Advice that doesn't fit gets its own warning.
-pub(crate) fn format_brief_violation_warnings(
-    violation: &Violation,
-    target: &ObjectRef,
-
-    redact: &dyn Fn(&mut Finding),
-) -> Vec<String> {
-    let mut violation = violation.clone();
-    violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
-    for remark in &mut violation.remarks {
+/// Formats the warnings for a finding in the brief style. Advice that doesn't fit gets its own warning.
+pub(crate) fn format_brief_warnings(finding: &Finding, target: &ObjectRef) -> Vec<String> {
+    let mut finding = finding.clone();
+    finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
+    for remark in &mut finding.remarks {
         if let ViolationRemark::Assumption(text) = remark {
             "assumed from how it starts, not proved".clone_into(text);
         }
     }
-    let mut finding = violation.into_finding();
-    redact(&mut finding);
     let name = object_name_or_kind(target);
     // The message on an operator's resource begins with the name of its workload.
     let opening = if find_operator_of_resource(target).is_some() {

@@ -37,7 +37,7 @@ impl Mutation<'_> {
 pub(crate) fn verdict_from_patch(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
     let mut verdict = Verdict { patch, ..Verdict::default() };
     for violation in applied {
-        verdict.judged.push(Judged::new(violation.clone().into_finding(), Action::Mutate, None));
+        verdict.judged.push(Judged::new(violation.clone().into_plain_text(), Action::Mutate, None));
         verdict.fixed.push(violation.rule.clone());
     }
     verdict.fixed.sort_unstable();

@@ -6,7 +6,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
 use crate::engine::message::fit_warnings_to_api_limits;
-use crate::engine::message::warning::warn_of_fixed_violation;
+use crate::engine::message::warning::warn_of_fixed_finding;
 use crate::engine::request::copy_origin::has_backup_restore_metadata;
 use crate::engine::request::related::workload_lookups;
 use crate::engine::request::review::Review;
@@ -43,12 +43,12 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
         policies.effective_mode_of_policy(assessment.policy) == Mode::Enforce
             && assessment.is_fix_allowed_by_policy(policies)
     });
-    let Some(finding) = applicable.map(Assessment::into_violation) else { return Verdict::default() };
+    let Some(finding) = applicable.map(Assessment::into_finding) else { return Verdict::default() };
     let mut object = (*request.object).clone();
     if patch::apply_fix(&mut object, None, &finding).is_err() {
         return Verdict::default();
     }
-    let warnings = fit_warnings_to_api_limits(warn_of_fixed_violation(&finding));
+    let warnings = fit_warnings_to_api_limits(warn_of_fixed_finding(&finding));
     Verdict { warnings, ..verdict_from_patch(patch::diff(&request.object, &object), &[finding]) }
 }
 

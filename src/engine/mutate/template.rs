@@ -207,7 +207,7 @@ fn apply_fixes<'p>(
         let resource = Resource { object, components: &components };
         unfixed = assessor.assess(resource);
         let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply_fix(assessor.policies));
-        let mut applicable: Vec<Violation> = applicable.map(Assessment::into_violation).collect();
+        let mut applicable: Vec<Violation> = applicable.map(Assessment::into_finding).collect();
         sort_pubsub_buffer_fix_first_after_maxmemory(&mut applicable, fixed);
         unfixed.retain(|assessment| assessment.directive_that_makes_finding_relevant().is_some());
         (model.clone(), applicable)

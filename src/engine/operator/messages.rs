@@ -12,7 +12,7 @@ use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
 use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
 use crate::patch::start_file::StartFilePlan;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, FixSideEffect, ResourceFix, Violation, ViolationRemark};
+use crate::rules::{self, ALSO_HERE, Door, Edit, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
@@ -268,8 +268,7 @@ fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, 
         related.place = component.translate_place_to_resource(&related.place);
     }
     // Several places in a component may map to the same resource field, so duplicates of the main place are dropped.
-    let Finding { related, at, .. } = &mut **finding;
-    related.retain(|related| related.label != ALSO_HERE || related.place != *at);
+    finding.related.retain(|related| related.label != ALSO_HERE || related.place != finding.at);
     let mut name = match component.twins.len() {
         0 => component.name.clone(),
         more => format!("{} and {more} more", component.name),

@@ -118,7 +118,7 @@ impl<'p> FieldChanges<'p> {
                 fixed.push(assessment);
             }
         }
-        let fixed = fixed.into_iter().map(Assessment::into_violation).collect();
+        let fixed = fixed.into_iter().map(Assessment::into_finding).collect();
         Mutation { object: Some(self.object), fixed, unfixed: self.unfixed, warnings }
     }
 }

@@ -9,23 +9,21 @@ use super::stored_config::{explain_config_map_changed_since_rollout, explain_hal
 use super::terraform::UnappliedFixes;
 use super::unknown_images::describe_unknown_images;
 use crate::engine::message;
-use crate::engine::message::redactor::Redactor;
-use crate::engine::message::warning::{warn_of_unfixed_finding_unshortened, warn_of_unfixed_violation};
+use crate::engine::message::warning::warn_of_unfixed_finding;
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
-use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT, Violation};
+use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT};
 
 /// The maximum number of findings that a denial lists.
 const MAX_FINDINGS_IN_DENIAL: usize = 50;
 
-/// Builds the verdict on a request. `violations` must contain the violation of each denied finding.
+/// Builds the verdict on a request.
 pub(super) fn build_verdict(
     judged: Vec<Judged>,
-    violations: &[Violation],
     mut warnings: Vec<String>,
     denial: &DenialFormatter,
     policies: &Policies,
@@ -35,11 +33,7 @@ pub(super) fn build_verdict(
     let unapplied =
         if denied.is_empty() { UnappliedFixes::default() } else { UnappliedFixes::for_review(policies, review) };
     let mut lines = format_denied_findings(&denied, &|finding, suffix| {
-        if unapplied.has_fix_for(finding) {
-            denial.format_finding_lines(&Finding { fix: None, ..finding.clone() }, None, suffix).join("\n")
-        } else {
-            denial.format_finding_lines(finding, find_violation(violations, finding), suffix).join("\n")
-        }
+        denial.format_finding_lines(finding, !unapplied.has_fix_for(finding), suffix).join("\n")
     });
     if lines.is_empty() {
         if list_newly_owned_values(review.request, &review.marks).entries.is_empty() {
@@ -62,38 +56,22 @@ pub(super) fn build_verdict(
         denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
         warnings: message::fit_warnings_to_api_limits(warnings),
         audit_annotations: build_audit_annotations(&judged),
-        judged,
+        judged: judged.into_iter().map(Judged::into_plain_text).collect(),
         ..Verdict::default()
     }
 }
 
-/// Formats a warning for each finding whose action is `Warn`. `violations` contains the findings that have remarks.
-pub(super) fn format_finding_warnings(
-    review: &Review,
-    redactor: &Redactor,
-    judged: &[Judged],
-    violations: &[Violation],
-) -> Vec<String> {
+/// Formats a warning for each finding whose action is `Warn`.
+pub(super) fn format_finding_warnings(review: &Review, judged: &[Judged]) -> Vec<String> {
     let target = &review.request.target;
     let mut warnings = Vec::new();
     for reported in message::group_findings(&select_findings_with_action(judged, Action::Warn, review)) {
         match reported {
             message::ReportedFinding::Unseen(text) => warnings.push(format!("{UNKNOWN_FACT}: {text}")),
-            message::ReportedFinding::Finding(finding) => {
-                warnings.extend(match find_violation(violations, finding) {
-                    Some(violation) => {
-                        warn_of_unfixed_violation(violation, target, &|finding| redactor.redact_finding(finding))
-                    }
-                    None => warn_of_unfixed_finding_unshortened(finding, target),
-                });
-            }
+            message::ReportedFinding::Finding(finding) => warnings.extend(warn_of_unfixed_finding(finding, target)),
         }
     }
     warnings
-}
-
-pub(super) fn find_violation<'v>(violations: &'v [Violation], finding: &Finding) -> Option<&'v Violation> {
-    violations.iter().find(|violation| violation.is_same(finding) && violation.at == finding.at)
 }
 
 /// Returns true if a finding goes away when `cause` is fixed.
@@ -149,9 +127,9 @@ pub(super) fn select_findings_with_action<'j>(
 }
 
 fn is_duplicate_finding(first: &Finding, second: &Finding) -> bool {
-    let [first_advice, second_advice] = [first, second].map(|finding| finding.fix.as_ref().map(|fix| &fix.description));
-    (&first.rule, &first.at, first.gap.to_bits(), first.fact, first.assumed_fact, first_advice)
-        == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second.assumed_fact, second_advice)
+    (&first.rule, &first.at, first.gap.to_bits(), first.fact, first.assumed_fact)
+        == (&second.rule, &second.at, second.gap.to_bits(), second.fact, second.assumed_fact)
+        && first.advice() == second.advice()
 }
 
 /// Formats the denied findings, merging duplicates. `format_finding` gets a finding and a suffix that counts the other
@@ -184,16 +162,16 @@ fn format_denied_findings(denied: &[&Finding], format_finding: &dyn Fn(&Finding,
 
 /// Returns true if two workloads have the same finding, as happens when they share a ConfigMap with a wrong line.
 fn is_same_finding_in_another_workload(first: &Finding, second: &Finding) -> bool {
-    first.workload != second.workload && first.message == second.message && is_duplicate_finding(first, second)
+    first.workload != second.workload && is_duplicate_finding(first, second) && first.message() == second.message()
 }
 
 /// Returns true if two findings on an operator's resource have the same rule and fix. A single field may fix all
 /// components.
 fn is_same_fix_in_another_component(first: &Finding, second: &Finding) -> bool {
-    let (Some(first_fix), Some(second_fix)) = (&first.fix, &second.fix) else { return false };
     find_operator_of_resource(&first.workload).is_some()
         && first.rule == second.rule
-        && first_fix.description == second_fix.description
+        && first.fix.is_some()
+        && first.advice() == second.advice()
 }
 
 /// Builds the audit annotations: `findings` lists each rule with its action, and `excepted` lists each rule with its

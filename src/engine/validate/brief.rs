@@ -4,11 +4,10 @@ use std::cmp::Reverse;
 
 use serde_json::Value;
 
-use super::answer::{find_violation, is_caused_by, select_findings_with_action};
+use super::answer::{is_caused_by, select_findings_with_action};
 use super::pruned_config_map::name_pruned_config_maps;
 use super::ratchet::PriorFindings;
-use crate::engine::message::redactor::Redactor;
-use crate::engine::message::warning::{format_brief_violation_warnings, object_name_or_kind, pack_items_into_warnings};
+use crate::engine::message::warning::{format_brief_warnings, object_name_or_kind, pack_items_into_warnings};
 use crate::engine::message::{ReportedFinding, group_findings};
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
@@ -16,21 +15,18 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::policy::{Action, DEFAULT_PROFILE, Policies};
 use crate::purpose::PURPOSE;
-use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT, Violation};
+use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT};
 
 /// The usual maximum number of warnings for a request, from both webhooks together.
 const USUAL_WARNING_COUNT: usize = 5;
 /// The number of warnings reserved for a mutation: one for its changes and one for their costs.
 const MUTATION_WARNING_COUNT: usize = 2;
 
-/// Formats full warnings for the worst new findings, and lists the rules of the others. `violations` contains the findings
-/// that have remarks.
+/// Formats full warnings for the worst new findings, and lists the rules of the others.
 pub(super) fn format_brief_finding_warnings(
     policies: &Policies,
     review: &Review,
-    redactor: &Redactor,
     judged: &[Judged],
-    violations: &[Violation],
     prior: &PriorFindings,
 ) -> Vec<String> {
     let target = &review.request.target;
@@ -78,12 +74,7 @@ pub(super) fn format_brief_finding_warnings(
             others.push(finding);
             continue;
         }
-        warnings.extend(match find_violation(violations, finding) {
-            Some(violation) => {
-                format_brief_violation_warnings(violation, target, &|finding| redactor.redact_finding(finding))
-            }
-            None => format_brief_violation_warnings(&finding.clone().into(), target, &|_| {}),
-        });
+        warnings.extend(format_brief_warnings(finding, target));
     }
     warnings.extend(unseen);
     warnings.extend(format_rule_list("also found", others, review, &command));

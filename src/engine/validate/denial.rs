@@ -15,8 +15,7 @@ use crate::policy::Policies;
 use crate::rules::maxmemory::size;
 use crate::rules::{
     ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, Lifecycle, MeasuredPeak, SettingGroup,
-    SuggestionTarget, Violation, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory,
-    setting_group_of_rule,
+    SuggestionTarget, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
 };
 use crate::workload::{ChartRelease, Container, Workload};
 
@@ -41,17 +40,11 @@ impl DenialFormatter<'_> {
     }
 
     /// Returns the lines for one finding. `suffix` is appended to the first line.
-    pub(super) fn format_finding_lines(
-        &self,
-        finding: &Finding,
-        violation: Option<&Violation>,
-        suffix: &str,
-    ) -> Vec<String> {
+    pub(super) fn format_finding_lines(&self, finding: &Finding, shows_fix: bool, suffix: &str) -> Vec<String> {
         let fault = format_problem_with_location(finding, &self.review.request.target);
         let mut lines = vec![format!("{}: {fault}{suffix}", finding.rule)];
-        match violation {
-            Some(violation) => self.append_fix_alternatives(&mut lines, violation),
-            None => lines.extend(format_fix_advice(finding).map(|advice| format!("  Fix: {advice}"))),
+        if shows_fix {
+            self.append_fix_alternatives(&mut lines, finding);
         }
         if finding.rule.as_str() == FIRST_BOUND_RULE {
             lines.extend(self.advise_measuring());
@@ -73,11 +66,9 @@ impl DenialFormatter<'_> {
         })
     }
 
-    fn append_fix_alternatives(&self, lines: &mut Vec<String>, violation: &Violation) {
-        for (index, alternative) in self.split_by_remedy(violation).iter().enumerate() {
-            let mut finding = alternative.clone().into_finding();
-            self.quotes.redact_finding(&mut finding);
-            let Some(advice) = format_fix_advice(&finding) else { continue };
+    fn append_fix_alternatives(&self, lines: &mut Vec<String>, finding: &Finding) {
+        for (index, alternative) in self.split_by_remedy(finding).iter().enumerate() {
+            let Some(advice) = format_fix_advice(alternative) else { continue };
             lines.push(format!("  {}: {advice}", if index == 0 { "Fix" } else { "Or" }));
             for snippet in self.build_fix_snippets(alternative) {
                 lines.extend(snippet.format_lines().iter().map(|line| format!("    {line}")));
@@ -85,24 +76,24 @@ impl DenialFormatter<'_> {
         }
         if self
             .find_workload_unless_chart_or_operator()
-            .is_some_and(|workload| self.needs_adopt_annotation(violation, workload))
+            .is_some_and(|workload| self.needs_adopt_annotation(finding, workload))
         {
             let leftover = self.review.prior.leftover.as_deref().unwrap_or_default();
             lines.push(format!(
                 "  Note: {leftover}, so Plimsoll adds a maxmemory only with {ADOPT}. Any data there must fit"
             ));
         }
-        if setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit) {
+        if setting_group_of_rule(&finding.rule) == Some(SettingGroup::Limit) {
             lines.extend(
-                self.list_notes_on_missing_limit(&violation.subject).iter().map(|note| format!("  Note: {note}")),
+                self.list_notes_on_missing_limit(&finding.subject).iter().map(|note| format!("  Note: {note}")),
             );
         }
-        lines.extend(violation.risk_not_yet_in_remarks().map(|risk| format!("  Note: {risk}")));
+        lines.extend(finding.risk_not_yet_in_remarks().map(|risk| format!("  Note: {risk}")));
     }
 
-    /// Returns a copy of `violation` for each of its remedies, without the remarks that only explain a value.
-    fn split_by_remedy(&self, violation: &Violation) -> Vec<Violation> {
-        let mut original = violation.clone();
+    /// Returns a copy of `finding` for each of its remedies, without the remarks that only explain a value.
+    fn split_by_remedy(&self, finding: &Finding) -> Vec<Finding> {
+        let mut original = finding.clone();
         original.remarks.retain(|remark| !matches!(remark, ViolationRemark::WriteRate(_) | ViolationRemark::Reason(_)));
         if original.options().is_empty() || self.find_workload_unless_chart_or_operator().is_none() {
             return vec![original];
@@ -116,6 +107,7 @@ impl DenialFormatter<'_> {
             let mut alternative = original.clone();
             alternative.set_fix(Fix::manual_from_options(vec![remedy]));
             alternative.remarks.clone_from(&original.remarks);
+            self.quotes.redact_quoted_path(&mut alternative);
             alternatives.push(alternative);
         }
         alternatives
@@ -132,43 +124,43 @@ impl DenialFormatter<'_> {
         (review.kind == RequestKind::Workload && review.operator.is_none() && !is_of_chart).then_some(workload)
     }
 
-    fn build_fix_snippets(&self, violation: &Violation) -> Vec<Snippet> {
-        if !violation.lines.is_empty() {
+    fn build_fix_snippets(&self, finding: &Finding) -> Vec<Snippet> {
+        if !finding.lines.is_empty() {
             let mut snippets = Vec::new();
-            for lines in &violation.lines {
+            for lines in &finding.lines {
                 Snippet { heading: lines.heading.clone(), body: lines.body.clone() }
                     .append_or_merge_into(&mut snippets);
             }
             return snippets;
         }
         let Some(workload) = self.find_workload_unless_chart_or_operator() else { return Vec::new() };
-        let mut steps = match violation.options().first() {
+        let mut steps = match finding.options().first() {
             Some(AdviceOption::Suggestion(suggestion)) => suggestion.steps.clone(),
             Some(AdviceOption::Decision(Decision::ChooseLimit { bytes, .. })) => {
-                list_steps_for_limit(workload, &violation.subject, bytes.unwrap_or(EXAMPLE_LIMIT))
+                list_steps_for_limit(workload, &finding.subject, bytes.unwrap_or(EXAMPLE_LIMIT))
             }
             Some(AdviceOption::Decision(_)) => return Vec::new(),
-            None => violation.steps().to_vec(),
+            None => finding.steps().to_vec(),
         };
         if !steps.iter().all(is_step_safe_to_show_unredacted) {
             return Vec::new();
         }
-        if self.needs_adopt_annotation(violation, workload) {
+        if self.needs_adopt_annotation(finding, workload) {
             steps.push(AdviceStep::set_workload_field(Pointer::new("/metadata/annotations").key(ADOPT), "true"));
         }
         let (object, inventory) = (&self.review.request.object, self.review.surroundings.inventory);
-        let recipient = SuggestionTarget::new(workload, object, inventory, violation.container.as_deref());
+        let recipient = SuggestionTarget::new(workload, object, inventory, finding.container.as_deref());
         let edits = recipient.and_then(|recipient| recipient.list_edits_for_steps(&steps)).unwrap_or_default();
         Snippet::from_edits(workload, object, &edits)
     }
 
     /// Returns true if adding a first memory limit would not make Plimsoll add a maxmemory, because the new server's
     /// volume may contain data.
-    fn needs_adopt_annotation(&self, violation: &Violation, workload: &Workload) -> bool {
-        let server = workload.servers().find(|server| server.name == violation.subject);
+    fn needs_adopt_annotation(&self, finding: &Finding, workload: &Workload) -> bool {
+        let server = workload.servers().find(|server| server.name == finding.subject);
         self.review.request.operation == Operation::Create
             && self.review.prior.lifecycle == Lifecycle::MayHoldData
-            && setting_group_of_rule(&violation.rule) == Some(SettingGroup::Limit)
+            && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Limit)
             && server.is_some_and(|server| has_no_maxmemory(server) && !self.is_limit_enough(server))
     }
 

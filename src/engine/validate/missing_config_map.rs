@@ -54,5 +54,5 @@ fn build_missing_config_map_violation(review: &Review, component: &ComponentMode
     let message = format!("ConfigMap {names} does not exist yet, so its maxmemory can't be checked or set");
     let advice = format!("apply ConfigMap {names} first; if it is among the same files, just apply them again");
     let place = Place::new(target.clone(), Pointer::root());
-    Some(Violation::new(identity, rule.severity, place, message.into()).with_fix(Fix::display(&advice)))
+    Some(Violation::new(identity, rule.severity, place, message).with_fix(Fix::display(&advice)))
 }

@@ -67,7 +67,7 @@ use crate::engine::history::History;
 use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
-use crate::rules::{Finding, Violation};
+use crate::rules::Finding;
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let findings = match review.kind {
@@ -80,15 +80,13 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         RequestKind::Other => return Verdict::default(),
     };
     if review.is_simulation() {
-        let mut judged =
-            assign_actions_to_findings(policies, review, findings.current, &findings.prior, &mut Vec::new());
+        let mut judged = assign_actions_to_findings(policies, review, findings.current, &findings.prior);
         downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
-        return Verdict { judged, ..Verdict::default() };
+        return Verdict { judged: judged.into_iter().map(Judged::into_plain_text).collect(), ..Verdict::default() };
     }
     let waiver_warning = warn_of_denial_waived_by_old_pods_or_claims(policies, review, &findings);
     let quotes = Redactor::for_review(review);
-    let mut violations = Vec::new();
-    let mut judged = assign_actions_to_findings(policies, review, findings.current, &findings.prior, &mut violations);
+    let mut judged = assign_actions_to_findings(policies, review, findings.current, &findings.prior);
     for judged in &mut judged {
         quotes.redact_finding(&mut judged.finding);
     }
@@ -116,17 +114,17 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         trailing_warnings.extend(waiver_warning.into_iter().chain(dry_run_warning));
         let finding_warnings = if review.kind == RequestKind::Workload {
             if Notices::is_request_from_service_account(review.request) {
-                let full_warnings = format_finding_warnings(review, &quotes, &judged, &violations);
+                let full_warnings = format_finding_warnings(review, &judged);
                 all_warnings = Some([warnings.as_slice(), &full_warnings, &trailing_warnings].concat());
             }
-            format_brief_finding_warnings(policies, review, &quotes, &judged, &violations, &findings.prior)
+            format_brief_finding_warnings(policies, review, &judged, &findings.prior)
         } else {
-            format_finding_warnings(review, &quotes, &judged, &violations)
+            format_finding_warnings(review, &judged)
         };
         warnings.extend(finding_warnings.into_iter().chain(trailing_warnings));
     }
     let denial = DenialFormatter { policies, review, quotes: &quotes };
-    let mut verdict = build_verdict(judged, &violations, warnings, &denial, policies);
+    let mut verdict = build_verdict(judged, warnings, &denial, policies);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
@@ -142,14 +140,12 @@ fn is_update_without_change(review: &Review) -> bool {
         .all(|field| old.pointer(field) == new.pointer(field))
 }
 
-/// Gives each finding its action, and drops those whose action is `Off`. Adds to `violations` each denied finding, and
-/// each finding whose warning can be shortened by dropping remarks.
+/// Gives each finding its action, and drops those whose action is `Off`.
 fn assign_actions_to_findings(
     policies: &Policies,
     review: &Review,
     assessments: Vec<Assessment>,
     prior: &PriorFindings,
-    violations: &mut Vec<Violation>,
 ) -> Vec<Judged> {
     let mut judged = Vec::new();
     for mut assessment in assessments {
@@ -163,14 +159,7 @@ fn assign_actions_to_findings(
             assessment.withhold_reasons.retain(|reason| reason.to_withheld().is_none());
         }
         let suppressed_by = assessment.find_exception_title(policies);
-        let violation = assessment.into_violation();
-        if !review.is_simulation()
-            && action >= Action::Warn
-            && (action == Action::Deny || !violation.remarks.is_empty())
-        {
-            violations.push(violation.clone());
-        }
-        judged.push(Judged::new(violation.into_finding(), action, suppressed_by));
+        judged.push(Judged::new(assessment.into_finding(), action, suppressed_by));
     }
     judged
 }
@@ -318,7 +307,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
                 .iter()
                 .any(|old| old.rule == violation.rule && old.at == violation.at && violation.gap <= old.gap)
         {
-            prior_findings.inherited.push(Finding::clone(violation));
+            prior_findings.inherited.push(violation.clone());
         }
     }
     if review.kind != RequestKind::Workload {

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::bound::find_maxmemory_and_limit;
-use crate::engine::message::warning::format_brief_violation_warnings;
+use crate::engine::message::warning::format_brief_warnings;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::ComponentModel;
@@ -67,7 +67,7 @@ pub(super) fn warn_of_small_replicas(policies: &Policies, review: &Review) -> Ve
     for assessment in find_small_replicas(policies, review, review.surroundings.inventory) {
         let action = assessment.policy.action_and_fallback_for(&assessment.violation).0;
         if action >= Action::Warn && assessment.find_exception_title(policies).is_none() {
-            warnings.extend(format_brief_violation_warnings(&assessment.violation, &review.request.target, &|_| {}));
+            warnings.extend(format_brief_warnings(&assessment.violation, &review.request.target));
         }
     }
     warnings

@@ -318,7 +318,7 @@ fn take_made_fixes(old: &RenderedRelease, new: &mut RenderedRelease) -> Vec<Rc<R
     let mut ended = old.fixes.clone();
     ended.retain(|fix| old.proof.before.has_finding(&fix.id) && !new.proof.before.has_finding(&fix.id));
     let (made, missing): (Vec<_>, Vec<_>) = ended.into_iter().partition(|fix| new.proof.before.shows_fix(&fix.applied));
-    for fix in missing.into_iter().filter(|fix| fix.applied.fixable.is_resize) {
+    for fix in missing.into_iter().filter(|fix| fix.applied.fixable.finding.is_resize) {
         new.proof.keep_fix_open(&fix.applied, &old.proof);
         new.fixes.push(fix);
     }

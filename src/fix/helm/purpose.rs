@@ -19,7 +19,7 @@ impl ReleaseSources<'_> {
     pub(super) fn depends_on_release_specific_purpose(&self, fix: &RenderedFix, drafts: &EditedTexts) -> bool {
         let has_own_values =
             || self.values.merge_without_chart_defaults(drafts).as_object().is_some_and(|given| !given.is_empty());
-        match fix.applied.fixable.purpose_source {
+        match fix.applied.fixable.finding.purpose_source {
             Some(PurposeSource::Release) => true,
             Some(PurposeSource::Settings | PurposeSource::Policy) => has_own_values(),
             Some(PurposeSource::Annotation) => {

@@ -302,8 +302,12 @@ fn report_unwritten_fixes(
     let mut values = Value::Null;
     for fix in list_fixes_for_current_findings(progress, release_index) {
         // No later run finds the maxmemory of a raised limit, so it is always named.
-        let no_key =
-            fix.applied.fixable.is_resize.then(|| RefusedEdit { reason: UnwritableReason::NoKey, values: Vec::new() });
+        let no_key = fix
+            .applied
+            .fixable
+            .finding
+            .is_resize
+            .then(|| RefusedEdit { reason: UnwritableReason::NoKey, values: Vec::new() });
         let Some(refusal) =
             search.refusals.get(&fix.id).or(no_key.as_ref()).filter(|refusal| !is_withheld(&refusal.reason))
         else {

@@ -86,7 +86,8 @@ impl EditSearch {
         };
         self.tried_suggestions.push(identify(&applied));
         let id = FindingId::from_finding(&applied.fixable.finding);
-        let container = state.containers.get(&(applied.owner, applied.fixable.container.clone().unwrap_or_default()));
+        let container =
+            state.containers.get(&(applied.owner, applied.fixable.finding.container.clone().unwrap_or_default()));
         let merged = sources.values.merge_with_chart_defaults(&progress.drafts);
         let stand_in = state.proof.before.verify_chart_is_real(Some(&id.workload)).err().map(UnwritableReason::from);
         if let Some(reason) = stand_in.or_else(|| find_ignored_directive(&applied.chosen.values, container?, &merged)) {
@@ -198,7 +199,7 @@ impl EditSearch {
             let is_made = |id: &&FindingId| {
                 self.verified_fixes.iter().any(|made| made.release == release_index && made.fix.id == **id)
             };
-            if limit.applied.fixable.is_resize && is_made(&&limit.id) {
+            if limit.applied.fixable.finding.is_resize && is_made(&&limit.id) {
                 continue;
             }
             if group.iter().any(is_made) && remaining.iter().any(|fix| group.contains(&&fix.id)) {

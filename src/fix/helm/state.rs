@@ -144,7 +144,7 @@ impl RenderedRelease {
             let source =
                 set.document(change.document).and_then(ManifestDocument::find_helm_template_path).unwrap_or_default();
             let subcharts = list_subcharts_in_template_path(&source);
-            let name = applied.fixable.container.clone().unwrap_or_default();
+            let name = applied.fixable.finding.container.clone().unwrap_or_default();
             let container = containers.get(&(applied.owner, name)).cloned();
             steps.push(Rc::new(RenderedFix {
                 id: FindingId::from_finding(&applied.fixable.finding),

@@ -12,7 +12,7 @@ use crate::patch::apply_fixes_until_converged;
 use crate::patch::ownership::mark::{Key, Mark};
 use crate::patch::ownership::owned::{directives_with_same_delivery, entry_as_directive, has_marked_value};
 use crate::patch::ownership::{Update, roll_out, still_owned, update};
-use crate::rules::{Context, Derivation, Door, Finding, Fix, Lifecycle, Severity};
+use crate::rules::{Context, Derivation, Door, Finding, Fix, Identity, Lifecycle, Severity};
 use crate::workload::{Fact, OVERLAY_ANNOTATION, Workload};
 
 type WantedDirectives = [(&'static str, &'static str)];
@@ -90,20 +90,14 @@ fn list_findings_for_unset_directives(
     let config = server.config.as_ref().unwrap();
     let is_unset = |name: &str| matches!(config.directive(name), Fact::Unset);
     let unset = wanted.iter().filter(|(name, _)| is_unset(name));
-    let findings = unset.map(|(name, value)| Finding {
-        rule: "maxmemory-missing".into(),
-        severity: Severity::High,
-        message: String::new(),
-        workload: workload.object.clone(),
-        subject: (*name).to_owned(),
-        at: workload.place(Pointer::root()),
-        quoted: None,
-        related: Vec::new(),
-        fix: Some(Fix::for_setting_directive(&context, server, name, (*value).into(), Vec::new())),
-        gap: 0.0,
-        needs: None,
-        fact: None,
-        assumed_fact: None,
+    let findings = unset.map(|(name, value)| {
+        let identity = Identity {
+            rule: "maxmemory-missing".into(),
+            workload: workload.object.clone(),
+            subject: (*name).to_owned(),
+        };
+        Finding::new(identity, Severity::High, workload.place(Pointer::root()), String::new())
+            .with_fix(Fix::for_setting_directive(&context, server, name, (*value).into(), Vec::new()))
     });
     findings.take(if one_by_one { 1 } else { wanted.len() }).collect()
 }

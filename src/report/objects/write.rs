@@ -77,7 +77,7 @@ impl PolicyReportResult {
             rule: finding.rule.to_string(),
             result: choose_fail_warn_or_error(finding).to_owned(),
             severity: finding.severity.name().to_owned(),
-            message: truncate_to_max_text_bytes(&finding.message),
+            message: truncate_to_max_text_bytes(finding.plain_message()),
             properties,
             source: SOURCE.to_owned(),
             ..Self::default()

@@ -5,13 +5,13 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::engine::MessageWithAssumptions;
 use crate::kubernetes::{ObjectRef, Pointer, array_at, text_at};
 use crate::policy::Action;
 use crate::redis::{Passwords, may_hold_password, probe_argument_may_hold_password};
 use crate::report::{CheckedFinding, CheckedWorkload, Gate, TextEdit};
 use crate::rules::{
-    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, Rank, Severity, UNKNOWN_FACT, Urgency,
+    Applicability, EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, Fix, MessageWithAssumptions, Rank,
+    Severity, UNKNOWN_FACT, Urgency,
 };
 use crate::yaml::Location;
 
@@ -164,7 +164,7 @@ impl SavedFinding {
         Self {
             rule: finding.rule.to_string(),
             severity: finding.severity,
-            message: finding.message.clone(),
+            message: finding.message(),
             fingerprint: finding.fingerprint(),
             subject: finding.subject.clone(),
             workload: finding.workload.clone(),

@@ -220,7 +220,7 @@ impl Page<'_> {
                 writeln!(
                     self.out,
                     "{start}  {}",
-                    to_printable_line(first.map_or("", |cause| &cause.worst_finding.message))
+                    to_printable_line(first.map_or("", |cause| cause.worst_finding.plain_message()))
                 )?;
                 continue;
             }

@@ -285,7 +285,7 @@ impl Page<'_> {
             .as_ref()
             .map_or_else(|| format_place(&finding.at), |spot| to_printable_line(&spot.to_string()));
         self.write_finding_heading(finding, &spot, Some(&describe_webhook_action(checked, action, report)))?;
-        self.write_wrapped(&finding.message, INDENT)?;
+        self.write_wrapped(&finding.message(), INDENT)?;
         if let Some(list) = repeats.describe_occurrences(checked) {
             self.write_wrapped(list, INDENT)?;
         }
@@ -493,9 +493,9 @@ fn describe_action(action: Action) -> &'static str {
 fn format_suppressed_or_unknown_finding(checked: &CheckedFinding) -> String {
     let finding = checked.finding();
     match (checked.suppressed_by(), &checked.spot) {
-        (Some(by), _) => format!("{} {} by {by}: {}", finding.severity, finding.rule, finding.message),
-        (None, Some(spot)) if finding.at.line.is_some() => format!("{} ({spot})", finding.message),
-        (None, _) => finding.message.clone(),
+        (Some(by), _) => format!("{} {} by {by}: {}", finding.severity, finding.rule, finding.message()),
+        (None, Some(spot)) if finding.at.line.is_some() => format!("{} ({spot})", finding.message()),
+        (None, _) => finding.message(),
     }
 }
 

@@ -57,8 +57,8 @@ pub(super) fn find_likely_cause(checked: &CheckedWorkload, incident: &Incident) 
     Some(LikelyCause {
         rule: finding.rule.to_string(),
         fingerprint: finding.fingerprint(),
-        message: finding.message.clone(),
-        fix: finding.fix.as_ref().map(|fix| fix.description.clone()),
+        message: finding.message(),
+        fix: finding.advice(),
     })
 }
 

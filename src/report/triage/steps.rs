@@ -301,10 +301,7 @@ fn advice_for_blocker(blocker: Option<ReadinessBlocker>) -> &'static str {
 }
 
 fn format_message_with_fix(finding: &Finding) -> String {
-    finding
-        .fix
-        .as_ref()
-        .map_or_else(|| finding.message.clone(), |fix| format!("{}; {}", finding.message, fix.description))
+    finding.advice().map_or_else(|| finding.message(), |advice| format!("{}; {advice}", finding.message()))
 }
 
 /// Returns the steps for servers that will be OOM-killed: one shared step for all workloads without a maxmemory, then

@@ -65,7 +65,7 @@ impl Scene<'_> {
             let resource = &component.resource;
             let identity = Identity { rule: rule.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());
-            let finding = Violation::new(identity, severity, at, note.message.clone().into());
+            let finding = Violation::new(identity, severity, at, note.message.clone());
             findings.push(finding.with_fix(Fix::display(&note.advice)));
         }
         findings

@@ -362,7 +362,7 @@ mod tests {
     fn assert_is_at_line(objects: &str, config_map: &str, line: u32) {
         let findings = Fixture::new(objects).findings_of_scene_rule(PasswordInPlainText {});
         let [finding] = findings.as_slice() else { panic!("{objects}: {findings:?}") };
-        assert!(finding.message.starts_with(&format!("ConfigMap {config_map} holds")), "{objects}: {finding:?}");
+        assert!(finding.message().starts_with(&format!("ConfigMap {config_map} holds")), "{objects}: {finding:?}");
         assert_eq!((finding.at.line, finding.related.len()), (Some(line), 0), "{objects}");
     }
 

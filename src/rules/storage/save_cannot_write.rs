@@ -231,7 +231,7 @@ mod tests {
     fn reports_a_non_root_user_without_fs_group() {
         let findings = Fixture::new(&stateful_set(MOUNT, USER)).findings(&SaveCannotWrite {});
         let [finding] = findings.as_slice() else { panic!("{findings:#?}") };
-        assert!(finding.message.contains("it runs as user 1000"), "{}", finding.message);
+        assert!(finding.message().contains("it runs as user 1000"), "{}", finding.message());
         assert_eq!(finding.fix.as_ref().unwrap().description, "set the Pod's securityContext.fsGroup to 1000");
     }
 

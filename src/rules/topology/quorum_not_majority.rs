@@ -183,7 +183,7 @@ mod tests {
     fn severity_and_message(text: &str) -> Option<(Severity, String)> {
         let mut findings = Fixture::new(text).findings(&QuorumNotMajority {});
         assert!(findings.len() < 2, "{findings:?}");
-        findings.pop().map(|finding| (finding.severity, finding.message))
+        findings.pop().map(|finding| (finding.severity, finding.message()))
     }
 
     const TWO: &str = "sentinel monitor main 10.0.0.7 6379 2\\n";

@@ -187,19 +187,19 @@ fn expiring_expired_unused_and_disallowed_exceptions_are_reported() {
     let ahead = fates(&used("2027-01-20"), "2027-01-13T00:00:00Z", &over());
     assert_eq!(rules(&ahead), [EXCEPTION_EXPIRING]);
     assert_eq!(
-        ahead[0].message,
+        ahead[0].message(),
         "RedisPolicyException platform/ledger ends on 2027-01-20: then its findings count again"
     );
     let over_now = fates(&used("2027-01-20"), "2027-01-20T00:00:00Z", &over());
     assert_eq!(rules(&over_now), [EXCEPTION_EXPIRED]);
     assert_eq!(over_now[0].at.object.name, "ledger");
     let capped = fates(&used("2199-01-01"), "2027-02-20T00:00:00Z", &over());
-    assert!(capped[0].message.contains("ended on 2027-01-31 (a policy allows 30 days)"), "{}", capped[0].message);
+    assert!(capped[0].message().contains("ended on 2027-01-31 (a policy allows 30 days)"), "{}", capped[0].message());
     let fine = ledger(&["--maxmemory", "500mb"]);
     assert_eq!(rules(&fates(&used("2027-01-20"), "2027-01-02T00:00:00Z", &fine)), [EXCEPTION_UNUSED]);
     let elsewhere = format!("{POLICY}{}", exception("shop", "maxmemory-above-ratio", "2027-01-20"));
     let unheard = fates(&elsewhere, "2027-01-02T00:00:00Z", &over());
-    assert!(unheard[0].message.contains("list shop under spec.exceptions.namespaces"), "{}", unheard[0].message);
+    assert!(unheard[0].message().contains("list shop under spec.exceptions.namespaces"), "{}", unheard[0].message());
 }
 
 /// What one folder does not hold may well run in the cluster.

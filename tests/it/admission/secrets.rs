@@ -29,7 +29,7 @@ fn said(mut namespace: Namespace, release: &[Value]) -> String {
         for finding in judged.iter().chain(&verdict.judged).map(|judged| &judged.finding) {
             // The edits of this fix are the patch, which has the probe's whole script.
             if finding.rule == "probe-timeout-short" {
-                write!(said, "{} {:?}", finding.message, finding.fix.as_ref().map(|fix| &fix.description)).unwrap();
+                write!(said, "{} {:?}", finding.message(), finding.fix.as_ref().map(|fix| &fix.description)).unwrap();
             } else {
                 write!(said, "{finding:?}").unwrap();
             }

@@ -18,7 +18,7 @@ fn is_compared(finding: &Finding) -> bool {
         // Files count the nodes of other workloads too, and are silent without their list. Admission judges one workload.
         "cluster-too-small" => false,
         // Admission looks only for the configuration file, since another webhook may still complete the Pod.
-        "file-missing" => finding.message.contains("can't open its configuration"),
+        "file-missing" => finding.message().contains("can't open its configuration"),
         rule => is_checked_at_admission(rule),
     }
 }
@@ -30,10 +30,10 @@ fn describe(finding: &Finding, at_admission: &[Judged]) -> String {
         return identity;
     }
     // Admission leaves out names that the object under review does not spell.
-    if at_admission.iter().any(|judged| judged.finding.is_same(finding) && judged.finding.message.contains('…')) {
+    if at_admission.iter().any(|judged| judged.finding.is_same(finding) && judged.finding.message().contains('…')) {
         return format!("{identity} {}", finding.severity);
     }
-    format!("{identity} {} {}", finding.severity, finding.message)
+    format!("{identity} {} {}", finding.severity, finding.message())
 }
 
 /// Returns true for a finding on the maxmemory that a manifest is going to get. The validating webhook judges only the one

@@ -57,7 +57,7 @@ fn list_hidden(objects: &[Value]) -> Vec<String> {
             namespace.policies = policies.clone();
             for judged in namespace.decide(Hook::Validate, &request).judged {
                 let finding = judged.finding;
-                let texts = [finding.message].into_iter().chain(finding.fix.map(|fix| fix.description));
+                let texts = [finding.message()].into_iter().chain(finding.advice());
                 hidden.extend(texts.filter(|text| text.contains(HIDDEN)));
             }
         }

@@ -54,7 +54,7 @@ fn run_validating_webhook(
 
 fn list_messages_and_actions_of_custom_findings(verdict: &Verdict) -> Vec<(String, Action)> {
     let by_custom_rules = verdict.judged.iter().filter(|judged| judged.finding.rule.is_custom());
-    by_custom_rules.map(|judged| (judged.finding.message.clone(), judged.action)).collect()
+    by_custom_rules.map(|judged| (judged.finding.message(), judged.action)).collect()
 }
 
 const NO_LRU: &str = "  - name: no-lru-on-ledger

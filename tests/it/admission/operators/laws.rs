@@ -88,7 +88,7 @@ fn patch_adds_no_new_or_worse_findings() {
                 && before
                     .iter()
                     .any(|old| old.finding.rule == "maxmemory-missing" && old.finding.workload == finding.workload);
-            assert!(is_old || was_unbounded, "{name}: {}: {}", finding.rule, finding.message);
+            assert!(is_old || was_unbounded, "{name}: {}: {}", finding.rule, finding.message());
         }
         let told = created.denial.as_ref().unwrap_or(&created.warnings);
         assert!(!told.contains("gave no answer"), "{name}: {told}");
