@@ -44,12 +44,14 @@ impl Random {
     fn workload(&mut self, maxmemory: Option<&str>) -> Value {
         let topologies: [&[&str]; 4] =
             [&[], &["--save", ""], &["--replicaof", "main", "6379"], &["--cluster-enabled", "yes"]];
-        let buffers: [&[&str]; 5] = [
+        let buffers: [&[&str]; 7] = [
             &[],
             &[BUFFER, "replica 256mb 64mb 60"],
             &[BUFFER, "replica 1gb 0 0", BUFFER, "pubsub 32mb 8mb 60"],
             &[BUFFER, "replica 0 0 0"],
             &[BUFFER, "pubsub 256mb 0 0"],
+            &[BUFFER, "pubsub 0 0 0"],
+            &[BUFFER, "replica 0 0 0", BUFFER, "pubsub 1gb 0 0"],
         ];
         let mut args = [self.pick(&topologies), self.pick(&buffers)].concat();
         if let Some(maxmemory) = maxmemory {
@@ -214,4 +216,15 @@ fn a_lower_maxmemory_is_offered_first_if_the_data_of_every_server_fits() {
     );
     assert!(message.contains("raise the limit to 667Mi"), "{message}");
     assert_eq!(decide(290).needed_limit, Some(667 * MIB));
+}
+
+#[test]
+fn an_unlimited_subscriber_under_the_total_needs_no_higher_limit() {
+    let policies = policies("bounded");
+    let mut set = stateful_set_with("args", json!(["--save", "", BUFFER, "pubsub 0 0 0"]));
+    set.pointer_mut(CONTAINER).unwrap()["resources"] = json!({});
+    let stored = create(&policies, &set);
+    assert!(stored["spec"].to_string().contains("maxmemory-clients"), "{stored}");
+    assert_eq!(read_sizes(&stored), (Some(512 * MIB), Some(312 * MIB)));
+    assert_accepted(&policies, &stored, 1);
 }

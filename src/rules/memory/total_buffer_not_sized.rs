@@ -3,6 +3,7 @@
 use crate::redis::MAXMEMORY_CLIENTS;
 use crate::rules::finding::Severity;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::maxmemory::limit::Sizing;
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{OFF, Profiles};
@@ -10,6 +11,7 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::violation::{Violation, ViolationMessage};
+use crate::workload::Container;
 
 rule! {
     /// The total of the clients' buffers is not sized to the memory limit
@@ -47,6 +49,7 @@ rule! {
     /// The fix sets what the memory limit leaves beside 12Mi for the server itself and the largest data set of `derive: resilient`,
     /// which is that of a server that never forks. The value follows the memory limit. The fix is safe for a new workload, and under
     /// `derive: resilient` also at a rollout. Nothing is written for a larger maxmemory, where ordinary loads would reach the value.
+    /// Nor is it if you allow a subscriber more than the value, and the memory limit holds that.
     ///
     /// Redis 6 and KeyDB don't start with the directive. So the webhook takes its value out when the image changes to one that is not
     /// known to accept it, and never writes it into a ConfigMap. Remove a value that `plimsoll fix` wrote before you make such a change.
@@ -80,6 +83,9 @@ impl SceneRule for TotalBufferNotSized {
             let Some(fix) = scene.propose_buffer_size_from_memory_limit(server, OutputBufferClass::Total) else {
                 continue;
             };
+            if would_cut_owners_subscriber_buffer(scene, server) {
+                continue;
+            }
             let limit = server.memory.limit_text().unwrap_or_default();
             let message = ViolationMessage::with_container_label(
                 &server.name,
@@ -89,6 +95,13 @@ impl SceneRule for TotalBufferNotSized {
                 .push(Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix));
         }
     }
+}
+
+fn would_cut_owners_subscriber_buffer(scene: &Scene, server: &Container) -> bool {
+    let maxmemory = server.config.as_ref().and_then(|config| config.maxmemory.value());
+    let Some((maxmemory, limit)) = maxmemory.zip(server.memory.limit_bytes()) else { return false };
+    let sizing = Sizing::for_server(scene.context().derivation, scene.workload(), server);
+    sizing.holds_subscriber_above_total(maxmemory.value, limit)
 }
 
 #[cfg(test)]

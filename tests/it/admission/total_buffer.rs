@@ -122,6 +122,16 @@ fn the_value_of_the_owner_stays() {
 }
 
 #[test]
+fn it_cuts_no_subscriber_buffer_of_the_owner_that_the_limit_holds() {
+    for (buffer, total) in [("pubsub 256mb 0 0", "-"), ("pubsub 128mb 0 0", "188mb"), ("pubsub 1gb 0 0", "188mb")] {
+        let manifest = set("512Mi").args(&["--maxmemory", "40mb", "--client-output-buffer-limit", buffer]);
+        let mut shop = shop();
+        let (stored, _) = shop.apply(&manifest.build(), None);
+        assert_eq!(read_total(&shop, &stored), total, "{buffer}");
+    }
+}
+
+#[test]
 fn a_private_image_gets_it_only_if_it_is_declared_like_a_known_one() {
     let manifest = set("256Mi").image("registry.example.com/team/redis:7.4.2").args(&["redis-server"]).build();
     assert!(!has_directive(&shop().apply(&manifest, None).0));
