@@ -3,6 +3,7 @@
 use super::applicability::Applicability;
 use super::directive::DirectiveValue;
 use super::finding::Fix;
+use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::scene::Scene;
 use super::step::AdviceStep;
@@ -18,7 +19,8 @@ pub(super) struct ResizeEdit {
     pub(super) fix: Fix,
 }
 
-/// Raises the limit, the request and a written maxmemory. A missing maxmemory is left to its own rule.
+/// Raises the limit, the request, a written maxmemory and Plimsoll's `maxmemory-clients`. A missing directive is left to
+/// its own rule.
 pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -> Vec<ResizeEdit> {
     let Some(old) = server.memory.limit_bytes().filter(|old| *old < limit) else { return Vec::new() };
     // A container may not have more than its Pod.
@@ -46,6 +48,16 @@ pub(super) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -
         let value = DirectiveValue::from(size::format_redis_size(derived)).derived(text.clone(), derivation.name());
         let fix = Fix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());
         edits.push(edit(format!("{}/{MAXMEMORY}", server.name), fix));
+    }
+
+    let total = OutputBufferClass::Total;
+    let (name, before) = (total.directive_name(), total.format_directive_value(old));
+    let after = total.format_directive_value(limit);
+    // Any other value is the owner's choice.
+    let setting = server.config.as_ref().map(|config| config.directive(name));
+    if after != before && setting.is_some_and(|fact| fact.value().is_some_and(|written| written.value == before)) {
+        let fix = scene.propose_directive_as_for_new_server(server, name, DirectiveValue::from(after));
+        edits.push(edit(format!("{}/{name}", server.name), fix));
     }
     edits
 }

@@ -1,5 +1,5 @@
-//! The law of sizes: `check`, the audit and a second `adopt` accept whatever size Plimsoll writes or advises, and a Pod
-//! runs with its template's value. `PLIMSOLL_SEED` gives other cases.
+//! The law of sizes: `check`, the audit and a second `adopt` accept whatever size the webhook, `adopt`, `fix` or `size`
+//! writes or advises, and a Pod runs with its template's value. `PLIMSOLL_SEED` gives other cases.
 
 use std::sync::Arc;
 
@@ -11,14 +11,24 @@ use crate::adopt::decide::AdoptionStep;
 use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::configured_nonzero_maxmemory;
 use crate::engine::simulate_admission;
+use crate::fix::{FixSelection, fix_manifests};
 use crate::kubernetes::{Quantity, Snapshot};
+use crate::manifests::{ManifestSet, STDIN};
 use crate::patch::MARK_ANNOTATION;
 use crate::policy::{Policies, Target};
-use crate::purpose::PURPOSE;
+use crate::purpose::{PURPOSE, Purpose};
 use crate::report::{BoundedServer, MemoryShortage};
+use crate::rules::GivenMemory;
+use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::sizing::{
+    Load, LoadInput, PersistenceKind, RecommendedSizes, SizingProfile, TopologyKind, build_stateful_set_fragment,
+};
 use crate::workload::Workload;
+use crate::yaml::format_as_block_yaml;
 
 const CASES: usize = 60;
+/// `fix` judges a workload many times.
+const FIX_CASES: usize = 20;
 const CONTAINER: &str = "/spec/template/spec/containers/0";
 const BUFFER: &str = "--client-output-buffer-limit";
 const SIZE_RULES: [&str; 3] = ["memory-limit-missing", "maxmemory-missing", "maxmemory-above-ratio"];
@@ -88,6 +98,44 @@ fn with_owned_limit(object: &Value) -> Value {
 
 fn create(policies: &Policies, object: &Value) -> Arc<Value> {
     simulate_admission(policies, &Arc::new(object.clone()), None, &Snapshot::complete([])).stored
+}
+
+/// Returns the object that `fix -` prints.
+fn fix(policies: &Policies, object: &Value, selection: &FixSelection) -> Value {
+    let text = format_as_block_yaml(object, 2) + "\n";
+    let outcome = fix_manifests(&mut ManifestSet::from_text(STDIN, &text, None), policies, selection, text.as_bytes());
+    assert!(outcome.refused.is_empty(), "{:?}: {object}", outcome.refused);
+    let printed = ManifestSet::from_text(STDIN, outcome.files.first().map_or(&text, |file| &file.new_text), None);
+    let workloads = printed.redis_workloads();
+    Value::clone(workloads[0].written_object())
+}
+
+/// Runs `fix - --workload shop/a --memory`.
+fn resize(policies: &Policies, object: &Value, limit: u64) -> Value {
+    let workloads = ["shop/a".to_owned()].into();
+    let mut selection = FixSelection { workloads, memory: Some(limit), resizes: true, ..FixSelection::default() };
+    selection.add_rules_of_resize();
+    fix(&policies.with_given_memory(GivenMemory::Resize(limit)), object, &selection)
+}
+
+/// Returns one Pod of the fragment that `size` prints; `None` if it refuses the load.
+fn size(input: LoadInput) -> Option<Value> {
+    let args: &[&str] = match input.topology {
+        Some(TopologyKind::Cluster) => &["--cluster-enabled", "yes"],
+        Some(TopologyKind::Replication | TopologyKind::Sentinel) => &["--replicaof", "main", "6379"],
+        Some(TopologyKind::Standalone) | None => &[],
+    };
+    let floors = FirstLimit { request: None, default_memory: Some(512 * MIB) };
+    let floors = input.profile.reserves_for_full_fork_and_limits_buffers().then_some(floors);
+    let sizes = RecommendedSizes::for_load(Load::validate_and_fill_defaults(input).ok()?, floors);
+    let mut set = build_stateful_set_fragment(&sizes, "a").body;
+    set["metadata"]["namespace"] = json!("shop");
+    set["spec"]["replicas"] = json!(1);
+    set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().truncate(1);
+    let server = set.pointer_mut(CONTAINER).unwrap();
+    server["image"] = json!("redis:7.4");
+    server["args"].as_array_mut().unwrap().extend(args.iter().map(|word| json!(word)));
+    Some(set)
 }
 
 /// Returns the limit and the maxmemory.
@@ -193,12 +241,116 @@ fn every_command_advises_one_higher_limit_and_accepts_it() {
 }
 
 #[test]
+fn a_first_limit_of_fix_is_accepted() {
+    let mut random = Random::new();
+    for _ in 0..FIX_CASES {
+        let maxmemory = random.pick(&[None, None, Some("40mb"), Some("500m"), Some("2gb")]);
+        let (policies, object) = (random.policies(), random.workload(maxmemory));
+        let given = random.pick(&[256, 500, 1024]) * MIB;
+        let selection = FixSelection { memory: Some(given), ..FixSelection::default() };
+        let fixed = fix(&policies.with_given_memory(GivenMemory::FirstLimit(given)), &object, &selection);
+        assert!(read_sizes(&fixed).0 >= Some(given), "{fixed}");
+        assert_accepted(&policies, &fixed, 1);
+        assert_eq!(read_sizes(&create(&policies, &fixed)), read_sizes(&fixed), "{fixed}");
+    }
+}
+
+#[test]
+fn fix_writes_either_advised_size_and_it_is_accepted() {
+    let mut random = Random::new();
+    for _ in 0..FIX_CASES {
+        let (maxmemory, limit) = random.pick(&[("40mb", 50), ("500mb", 400), ("1g", 1024)]);
+        let (policies, object) = (random.policies(), with_limit(&random.workload(Some(maxmemory)), limit * MIB));
+        let shortage = find_shortage(&policies, &object).unwrap();
+
+        let raised = resize(&policies, &object, shortage.fitting_limit);
+        assert_eq!(read_sizes(&raised), (Some(shortage.fitting_limit), read_sizes(&object).1), "{raised}");
+        assert_accepted(&policies, &raised, 1);
+        assert_accepted(&policies, &resize(&policies, &raised, 2 * shortage.fitting_limit), 1);
+
+        let rules = vec!["maxmemory-above-ratio".to_owned()];
+        let lowered = fix(&policies, &object, &FixSelection { rules, allows_unsafe: true, ..FixSelection::default() });
+        assert_eq!(read_sizes(&lowered), (Some(limit * MIB), shortage.fitting_maxmemory), "{lowered}");
+        assert_accepted(&policies, &lowered, 1);
+    }
+}
+
+#[test]
+fn a_resize_raises_the_total_unless_the_owner_chose_it() {
+    for (before, after) in [("92mb", "380mb"), ("50mb", "50mb")] {
+        let set = stateful_set_with("args", json!(["--maxmemory", "116mb", "--maxmemory-clients", before]));
+        let resized = resize(&policies("bounded"), &with_limit(&set, 256 * MIB), 1024 * MIB);
+        let workload = Workload::read(&resized, &Snapshot::complete([])).unwrap();
+        let total = workload.servers().next().unwrap().config.as_ref().unwrap().directive("maxmemory-clients");
+        assert_eq!(total.value().unwrap().value, after);
+    }
+}
+
+#[test]
+fn the_sizes_of_size_are_accepted() {
+    use {PersistenceKind as Persistence, TopologyKind as Topology};
+
+    let (mut random, mut sized) = (Random::new(), 0);
+    for _ in 0..CASES {
+        let (name, profile) =
+            random.pick(&[("bounded", SizingProfile::Bounded), ("baseline", SizingProfile::Baseline)]);
+        let data = random.pick(&[1, 190, 900, 30_000]);
+        let topology =
+            random.pick(&[Topology::Standalone, Topology::Replication, Topology::Sentinel, Topology::Cluster]);
+        let shards = if topology == Topology::Cluster { 3 } else { 1 };
+        let input = LoadInput {
+            data_bytes: Some(shards * data * MIB),
+            purpose: random.pick(&[None, Some(Purpose::Cache), Some(Purpose::Queue), Some(Purpose::Store)]),
+            profile,
+            writes_per_second: random.pick(&[None, Some(0), Some(90_000)]),
+            persistence: random.pick(&[None, None, Some(Persistence::Rdb), Some(Persistence::None)]),
+            topology: Some(topology),
+            ..LoadInput::default()
+        };
+        let Some(set) = size(input) else { continue };
+        let policies = policies(name);
+        assert_accepted(&policies, &set, data);
+        assert_eq!(read_sizes(&create(&policies, &set)), read_sizes(&set), "{set}");
+        if profile == SizingProfile::Bounded {
+            // The webhook derives the same maxmemory for that limit.
+            let mut unbounded = set.clone();
+            unbounded.pointer_mut(CONTAINER).unwrap()["args"].as_array_mut().unwrap().drain(..2);
+            assert_eq!(read_sizes(&create(&policies, &unbounded)), read_sizes(&set), "{set}");
+        }
+        sized += 1;
+    }
+    assert!(sized > CASES / 2, "{sized}");
+}
+
+#[test]
+fn two_caches_above_their_limit_are_told_one_limit_each() {
+    let policies = policies("bounded");
+    let small = ["--save", "", "--maxmemory", "40mb", "--maxmemory-policy", "allkeys-lru"];
+    let large = ["--maxmemory", "500mb", "--maxmemory-policy", "allkeys-lru"];
+    for (args, limit, advised, step) in
+        [(&small[..], 50, 76, "raise the limit"), (&large[..], 400, 1062, "run `CONFIG SET maxmemory 184mb`")]
+    {
+        let set = with_limit(&stateful_set_with("args", json!(args)), limit * MIB);
+        assert_eq!(find_shortage(&policies, &set).unwrap().fitting_limit, advised * MIB);
+        let message = plan_under(&policies, &set, running(&set, 20)).decision.message;
+        assert!(message.starts_with(step), "{message}");
+        for advice in [check(&policies, &set).concat(), message] {
+            assert!(advice.contains(&format!(" {advised}Mi")), "{advice}");
+        }
+    }
+}
+
+#[test]
 fn an_unread_buffer_does_not_count_without_known_replicas() {
     let mut set =
         with_limit(&stateful_set_with("args", json!(["/conf/redis.conf", "--maxmemory", "238mb"])), 512 * MIB);
     set.pointer_mut(CONTAINER).unwrap()["volumeMounts"] = json!([{"name": "conf", "mountPath": "/conf"}]);
     set["spec"]["template"]["spec"]["volumes"] = json!([{"name": "conf", "secret": {"secretName": "a"}}]);
-    assert!(find_shortage(&policies("bounded"), &with_owned_limit(&set)).is_none());
+    let maxmemory = json!({"via": "args", "set": "238mb", "limit": "512Mi", "derive": "resilient:0.75"});
+    set["metadata"]["annotations"] =
+        json!({MARK_ANNOTATION: json!({"v": 1, "redis/maxmemory": maxmemory}).to_string()});
+    // This includes a raise to 576Mi, after which the Pod once ran with 268mb.
+    assert_accepted(&policies("bounded"), &with_owned_limit(&set), 20);
 }
 
 #[test]
