@@ -37,6 +37,7 @@ fn list_objects(name: &str) -> Vec<Value> {
         "pages" => plain.build_as("Deployment"),
         "carts" => with_volume(plain),
         "orders" => with_volume(plain.limit("64Mi")),
+        "tokens" => with_volume(plain.limit("256Mi").args(&["--protected-mode", "no", "--maxmemory", "500mb"])),
         "sessions" => plain.request("32Mi").build(),
         "rates" => {
             objects.push(config_map(name, "protected-mode no\nsave \"\"\n"));
