@@ -5,6 +5,7 @@
 
 mod choice;
 mod config_maps;
+mod dropped_values;
 mod incidents;
 mod installation;
 mod kill_suspects;

@@ -12,9 +12,12 @@ use serde_json::{Value, json};
 use super::edit;
 use super::ownership::mark::{ANNOTATION, Entry, Key, Mark, are_equal_values_or_quantities};
 use super::ownership::{MEMORY_REQUEST_PATH, MarkedObject, OverwrittenRequest, WithoutResubmitted};
-use crate::kubernetes::{ObjectRef, Pointer, array_at, scalar_to_string, string_in_map as annotation};
-use crate::operators::{ResourceField, ResourceOperator, find_operator_of_resource};
-use crate::rules::Derived;
+use crate::kubernetes::{
+    Inventory, ObjectRef, Pointer, Snapshot, array_at, scalar_to_string, string_in_map as annotation,
+};
+use crate::operators::{ResourceField, ResourceOperator, expand_into_components, find_operator_of_resource};
+use crate::rules::{Derived, OutputBufferClass};
+use crate::workload::Container;
 
 /// The entries of the mark of an operator's resource, by field.
 pub(crate) type FieldEntries = BTreeMap<ResourceField, Entry>;
@@ -67,13 +70,36 @@ pub(crate) fn has_marked_value(resource: &Value, field: &ResourceField, entry: &
 }
 
 /// Returns the entries whose whole list is missing, as when an older CRD lacks it and the API server has pruned it.
+/// No update adjusts such an entry, so the buffers are sized here for the present limit and image.
 pub(crate) fn read_entries_dropped_by_crd(resource: &Value) -> FieldEntries {
     let mut dropped = FieldMark::read(resource).waiting;
     dropped.retain(|field, _| {
         field.is_applied_without_restart()
             && field.directive_list_pointer().is_some_and(|list| list.find(resource).is_none())
     });
+    if !dropped.is_empty()
+        && let Some(server) = read_smallest_server(resource)
+    {
+        dropped.retain(|field, entry| {
+            let Some(buffer) = OutputBufferClass::from_directive_name(field.directive_name_or_path_in_block()) else {
+                return true;
+            };
+            let Some((value, _)) = buffer.derive_directive_value(&server) else { return false };
+            entry.set = value.into();
+            true
+        });
+    }
     dropped
+}
+
+fn read_smallest_server(resource: &Value) -> Option<Container> {
+    let snapshot = Snapshot::new();
+    let inventory: &dyn Inventory = &snapshot;
+    let mut servers = Vec::new();
+    for (_, model) in expand_into_components(resource, inventory)?.into_redis_components_with_models(inventory.into()) {
+        servers.extend(model.servers().next().cloned());
+    }
+    servers.into_iter().min_by_key(|server| server.memory.limit_bytes().unwrap_or(u64::MAX))
 }
 
 /// Returns true if `field` is as the user wrote it before Plimsoll changed it.

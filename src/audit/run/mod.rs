@@ -13,6 +13,7 @@ pub(crate) use self::session::ClusterSession;
 
 use self::batches::AuditResults;
 use self::forecast::list_namespace_modes;
+use crate::audit::dropped_values::add_dropped_values;
 use crate::check::{judge_server_without_object, list_findings_on_exceptions};
 use crate::cluster::ReadError;
 use crate::manifests::{ManifestSet, ManifestWorkload, report_namespace_labels_missing_for_workloads};
@@ -94,6 +95,9 @@ impl AuditRun<'_> {
         for batch in &batches {
             let mut workloads = set.parse_redis_workloads_of_batch(batch, self.policies);
             command.retain_selected_workloads(&mut workloads)?;
+            for workload in &mut workloads {
+                add_dropped_values(workload, &self.pods, self.policies);
+            }
             let queried = command.query_running_servers(&mut workloads)?;
             audited.add_incident_histories(self, &set, &workloads, queried);
             let unknown: Vec<Diagnostic> =

@@ -10,6 +10,7 @@ use super::changes::{ClusterChanges, DependencyHash, hash_dependencies_of_lookup
 use super::live_findings::LiveFindingDebouncer;
 use super::live_rounds::LiveQueryRound;
 use super::report_object::ReportObject;
+use crate::audit::dropped_values::describe_dropped_maxmemory;
 use crate::engine::{self, Judged, OwnerRelation, Provenance, Redactor, ResourceComponent};
 use crate::kubernetes::{Inventory, Lookup, LookupRecorder, ObjectRef, text_at};
 use crate::live::WorkloadQuery;
@@ -179,6 +180,7 @@ fn judge_operator_resource(
     }
     engine::deduplicate_unused_ignore_findings(&mut judged);
     results.judged.extend(judged.into_iter().flatten());
+    describe_dropped_maxmemory(&mut results.judged, resource);
     results
 }
 

@@ -62,6 +62,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
             "report",
             "engine",
             "policy",
+            "patch",
             "rules",
             "manifests",
             "cluster",

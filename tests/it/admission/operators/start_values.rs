@@ -7,6 +7,7 @@ use plimsoll::kubernetes::{Inventory as _, Lookup, Snapshot};
 use serde_json::{Value, json};
 
 use super::Shop;
+use crate::support::command::piped;
 use crate::support::namespace::{Namespace, resolve};
 use crate::support::operators::edited;
 use crate::support::plans::child_of;
@@ -173,14 +174,44 @@ fn a_pod_starts_with_the_recorded_values_that_an_old_crd_has_dropped() {
 
     let applied_again = prune(&shop().admit(&cache, Some(&stored)).stored);
     assert_eq!(first_start_line(&applied_again, "256Mi"), "maxmemory 116mb");
-    for (limit, line) in [("128Mi", "maxmemory 55mb"), ("512Mi", "maxmemory 238mb")] {
+    for (limit, lines) in [
+        ("128Mi", ["maxmemory 55mb", "client-output-buffer-limit replica 32mb 0 0", "maxmemory-clients 44mb"]),
+        ("512Mi", ["maxmemory 238mb", "client-output-buffer-limit replica 128mb 0 0", "maxmemory-clients 188mb"]),
+    ] {
         let change = format!("spec: {{kubernetesConfig: {{resources: {{limits: {{memory: {limit}}}}}}}}}");
-        assert_eq!(first_start_line(&edited(&stored, &change), limit), line);
+        let resized = edited(&stored, &change);
+        let pod = NewPod::admit(&shop(), &child_with_limit(&resized, limit), &[&resized]);
+        assert!(lines.iter().all(|line| pod.start_lines().contains(line)), "{:?}", pod.start_lines());
     }
+
+    let image = "quay.io/opstree/redis:v6.2.14";
+    let older = edited(&stored, &format!("spec: {{kubernetesConfig: {{image: '{image}'}}}}"));
+    let pod = NewPod::admit(&shop(), &made_by(&older, "cart", &json!({"name": "cart", "image": image})), &[&older]);
+    assert_eq!(pod.start_lines()[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
+    assert!(!pod.start_lines().concat().contains("maxmemory-clients"), "{:?}", pod.start_lines());
 
     // This CRD keeps the list, so the server may have run without the recorded value.
     let own_list = edited(&stored, "spec: {redisConfig: {dynamicConfig: [hz 20]}}");
     assert!(!NewPod::admit(&shop(), &opstree_child(&own_list), &[&own_list]).is_patched);
+}
+
+#[test]
+fn under_an_old_crd_the_audit_misses_a_maxmemory_only_while_a_pod_lacks_it() {
+    let created = shop().create(&opstree("Redis", "spec: {kubernetesConfig: {resources: null}}")).stored;
+    let stored = edited(&created, "spec: {redisConfig: null}");
+    let child = child_with_limit(&stored, "512Mi");
+    let started = NewPod::admit(&shop(), &child, &[&stored]);
+    assert_eq!(started.start_lines()[0], "maxmemory 238mb");
+    let mut older = edited(&child_of(&child), "metadata: {name: cart-1}");
+    older["metadata"]["ownerReferences"][0]["name"] = json!("cart");
+
+    for (pods, is_missing) in [(vec![&started.object], false), (vec![&started.object, &older], true), (vec![], true)] {
+        let items = [vec![&stored, &child], pods].concat();
+        let dump = json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string();
+        let report = piped(&["audit", "-A", "-o", "json", "--from-dump", "-"], dump).json();
+        let findings = report["findings"].as_array().unwrap();
+        assert_eq!(findings.iter().any(|finding| finding["rule"] == "maxmemory-missing"), is_missing, "{report:#}");
+    }
 }
 
 #[test]
