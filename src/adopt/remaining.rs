@@ -7,7 +7,7 @@ use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::live::StuckPod;
 use crate::report::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
-use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
 
 const USUAL_LIMIT_BYTES: u64 = 512 << 20;
@@ -245,15 +245,10 @@ impl WorkloadAdoptionPlan {
         let Some(step) = &subject.start_step else {
             return RemainingStep::new("its operator has yet to replace its Pods, so wait for that".to_owned(), None);
         };
-        for server in &self.servers {
-            if let Some(next) = subject.find_lower_start_value(server)
-                && server.info.as_ref().is_ok_and(|sample| sample.used_bytes > next)
-            {
-                let (pod, next) = (&server.pod, size::format_redis_size(next));
-                let advice =
-                    format!("{pod} holds more than the {next} that its next Pod starts with, so raise its limit");
-                return RemainingStep::new(advice, None);
-            }
+        if let Some(limit) = self.servers.iter().filter_map(|server| subject.find_limit_for_start_value(server)).max() {
+            let limit = Quantity::of_bytes(limit);
+            let advice = format!("raise the limit to {limit}: a server holds more than its next Pod would start with");
+            return self.build_step_with_rollout(&advice, None);
         }
         let pods = subject.list_pods_without_start_value(&self.servers);
         let command = step.format_command(&pods, subject.restart.as_ref(), &adopt.cluster_options);

@@ -20,6 +20,8 @@ use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
 use crate::report::{RedisChange, ResizeCommand, StartStep};
+use crate::rules::maxmemory::first_limit::FirstLimit;
+use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, SetMaxmemory};
 use crate::workload::{Container, Workload};
@@ -181,14 +183,29 @@ impl AdoptionCandidate {
     pub(super) fn find_lower_start_value(&self, server: &QueriedServer) -> Option<u64> {
         let running = server.info.as_ref().ok()?.maxmemory;
         let container = self.find_server_container(&server.container)?;
-        let operator = find_operator_of_resource(&ObjectRef::of(&self.stored));
-        let derivation = match operator.and_then(|operator| operator.read_maxmemory_percent(&self.stored)) {
-            Some(percent) => self.derivation.with_asked_percent(percent),
-            None => self.derivation,
-        };
+        let derivation = self.derivation_of_start_value();
         let derived = server.limit.and_then(|limit| derivation.maxmemory_for(&self.workload, container, limit));
         let next = configured_nonzero_maxmemory(container)?.max(derived.unwrap_or(0));
         (running > next && server.start_maxmemory == Some(running)).then_some(next)
+    }
+
+    /// Returns the limit under which a server's next Pod starts with room for its data; `None` if it does already.
+    pub(super) fn find_limit_for_start_value(&self, server: &QueriedServer) -> Option<u64> {
+        let (sample, container) = (server.info.as_ref().ok()?, self.find_server_container(&server.container)?);
+        if sample.used_bytes <= self.find_lower_start_value(server)? {
+            return None;
+        }
+        let sizing = Sizing::for_server(self.derivation_of_start_value(), &self.workload, container);
+        let floor = FirstLimit::for_server(container, self.default_memory).bytes();
+        Some(sizing.limit(Need::Data(sample.lowest_maxmemory_with_headroom()), floor))
+    }
+
+    fn derivation_of_start_value(&self) -> Derivation {
+        let operator = find_operator_of_resource(&ObjectRef::of(&self.stored));
+        match operator.and_then(|operator| operator.read_maxmemory_percent(&self.stored)) {
+            Some(percent) => self.derivation.with_asked_percent(percent),
+            None => self.derivation,
+        }
     }
 
     /// Lists the Pods of an operator's workload that would lose their maxmemory at a restart, or keep one that is too high.

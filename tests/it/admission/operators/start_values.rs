@@ -162,6 +162,16 @@ fn a_percentage_is_kept_at_the_start() {
         assert!(!NewPod::admit(&shop(), &gate_on(&older), &[&older]).is_patched, "{older}");
     }
     assert_eq!(first_start_line(&shop().create(&asking(90)).stored, "256Mi"), "maxmemory 192mb");
+    let large = edited(&asking(40), &LARGER.replace("512Mi", "2Gi"));
+    assert_eq!(first_start_line(&shop().create(&large).stored, "2Gi"), "maxmemory 819mb");
+}
+
+#[test]
+fn a_store_starts_with_no_more_than_its_operator_sends_later() {
+    let small = opstree("Redis", &LARGER.replace("512Mi", "128Mi"));
+    let created = shop().create(&edited(&small, "metadata: {annotations: {plimsoll.dev/purpose: store}}"));
+    assert!(created.at("/spec/redisConfig/dynamicConfig").to_string().contains("maxmemory 55mb"), "{created:?}");
+    assert_eq!(first_start_line(&created.stored, "128Mi"), "maxmemory 55mb");
 }
 
 #[test]
@@ -217,7 +227,13 @@ fn under_an_old_crd_the_audit_misses_a_maxmemory_only_while_a_pod_lacks_it() {
 #[test]
 fn a_raise_that_replaces_no_pod_gets_the_first_warning() {
     let custom = |line: &str| failover(&format!("spec: {{redis: {{customConfig: [{line}]}}}}"));
+    let watched = |line: &str| {
+        let sentinel = "{size: 3, image: 'quay.io/opstree/redis-sentinel:v7.2.6', resources: {limits: {memory: 64Mi}}}";
+        let config = format!("{{dynamicConfig: [{line}, maxmemory-policy allkeys-lru]}}");
+        opstree("RedisReplication", &format!("spec: {{clusterSize: 2, sentinel: {sentinel}, redisConfig: {config}}}"))
+    };
     for (stored, new) in [
+        (watched("maxmemory 20mb"), watched("maxmemory 50mb")),
         (sending("maxmemory 20mb"), sending("maxmemory 50mb")),
         (shop().create(&sending("maxmemory 20mb")).stored, sending("maxmemory 50mb")),
         (custom("maxmemory 20mb"), custom("maxmemory 50mb")),
