@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use crate::engine::FixTrust;
 use crate::fix::{FixSelection, has_generated_header};
-use crate::manifests::{ManifestWorkload, STDIN, is_test_data_folder, map_in_parallel, read_start_of_file};
+use crate::manifests::{
+    ManifestWorkload, STDIN, is_test_data_folder, map_in_parallel, read_file_unless_too_large, read_start_of_file,
+};
 use crate::policy::Policies;
 use crate::report::CheckedWorkload;
 use crate::rules::Applicability;
@@ -39,7 +41,8 @@ impl FixPreview {
 
 /// Lists for each workload the fixes that `fix` would try on the same paths.
 pub(super) fn preview_fixes(workloads: &[ManifestWorkload], policies: &Policies, paths: &[PathBuf]) -> Vec<FixPreview> {
-    let generated = list_generated_files(workloads);
+    let generated = list_unrendered_files(workloads, is_generated);
+    let damaged = list_unrendered_files(workloads, has_invalid_bytes);
     // The components of an operator's resource share one preview, because one component may have the fixes of all.
     let resources: Vec<&[ManifestWorkload]> =
         workloads.chunk_by(|workload, next| Arc::ptr_eq(workload.written_object(), next.written_object())).collect();
@@ -47,7 +50,10 @@ pub(super) fn preview_fixes(workloads: &[ManifestWorkload], policies: &Policies,
         let mut preview = FixPreview { is_generated: false, fixes: Vec::new() };
         for workload in *components {
             preview.is_generated = generated.contains(workload.file());
-            if !preview.is_generated && !is_in_test_data_directory(Path::new(workload.file()), paths) {
+            if !preview.is_generated
+                && !damaged.contains(workload.file())
+                && !is_in_test_data_directory(Path::new(workload.file()), paths)
+            {
                 preview.fixes.extend(list_candidate_fixes(workload, policies));
             }
         }
@@ -67,18 +73,45 @@ fn list_candidate_fixes(workload: &ManifestWorkload, policies: &Policies) -> Vec
     fixes
 }
 
-/// Lists the unrendered manifest files whose header marks them as generated. `plimsoll fix` edits none of them.
-fn list_generated_files(workloads: &[ManifestWorkload]) -> BTreeSet<String> {
+fn list_unrendered_files(workloads: &[ManifestWorkload], is_wanted: fn(&Path) -> bool) -> BTreeSet<String> {
     let plain = workloads.iter().filter(|workload| !workload.is_rendered());
     let mut files: BTreeSet<String> = plain.map(|workload| workload.file().to_owned()).collect();
-    files.retain(|file| {
-        read_start_of_file(Path::new(file)).is_some_and(|head| has_generated_header(&decode_file(&head).text))
-    });
+    files.retain(|file| is_wanted(Path::new(file)));
     files
+}
+
+fn is_generated(file: &Path) -> bool {
+    read_start_of_file(file).is_some_and(|head| has_generated_header(&decode_file(&head).text))
+}
+
+/// Returns true if an edit would lose bytes, so that `plimsoll fix` leaves the file alone. A pipe can't be read again.
+fn has_invalid_bytes(file: &Path) -> bool {
+    file.is_file()
+        && read_file_unless_too_large(file).is_ok_and(|bytes| decode_file(&bytes).require_lossless().is_err())
 }
 
 pub(super) fn is_in_test_data_directory(file: &Path, command_line_paths: &[PathBuf]) -> bool {
     file.ancestors()
         .take_while(|path| !command_line_paths.iter().any(|given| given.starts_with(path)))
         .any(is_test_data_folder)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::manifests::ManifestSet;
+
+    #[test]
+    fn no_fix_is_promised_for_a_file_with_invalid_bytes() {
+        let pod = "\napiVersion: v1\nkind: Pod\nmetadata: {name: a}\n\
+                   spec: {containers: [{name: redis, image: 'redis:7.4', resources: {limits: {memory: 1Gi}}}]}\n";
+        let folder = tempfile::tempdir().unwrap();
+        let paths = [folder.path().join("redis.yaml")];
+        for (comment, is_fixable) in [("# café".as_bytes(), true), (b"# caf\xE9".as_slice(), false)] {
+            std::fs::write(&paths[0], [comment, pod.as_bytes()].concat()).unwrap();
+            let set = ManifestSet::read_paths(&paths, None);
+            let previews = preview_fixes(&set.redis_workloads(), &Policies::profile("bounded").unwrap(), &paths);
+            assert_eq!(!previews[0].fixes.is_empty(), is_fixable);
+        }
+    }
 }

@@ -23,7 +23,8 @@ use crate::fix::{
 };
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
-    ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, read_stdin_unless_too_large,
+    ManifestSet, MessageLevel, STDIN, add_namespaces_purposes_and_clients_to_policies, find_reason_not_to_trust_text,
+    read_stdin_unless_too_large,
 };
 use crate::policy::MemorySize;
 use crate::policy::{Policies, Ruleset};
@@ -302,7 +303,9 @@ fn fix_stdin_manifests(
     is_diff: bool,
 ) -> Result<ComputedFixes, CliError> {
     let decoded = yaml::decode_file(bytes);
-    decoded.require_text().map_err(|error| CliError::Run(format!("{STDIN} {error}")))?;
+    if let Some(reason) = find_reason_not_to_trust_text(bytes, &decoded) {
+        return Err(CliError::Run(format!("{STDIN} {reason}")));
+    }
     let mut set = ManifestSet::from_text(STDIN, &decoded.text, input.options.namespace.as_deref());
     print_manifest_diagnostics(&set);
     print_unrelated_notes([&set], "check", false);

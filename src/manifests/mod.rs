@@ -85,6 +85,7 @@ pub(crate) use self::render::{DeployingObject, DeployingObjects, InstalledReleas
 pub(crate) use self::repository::add_namespaces_purposes_and_clients_to_policies;
 pub(crate) use self::resource::is_owning_resource_in_inventory;
 pub(crate) use self::set::{DocumentId, ManifestSet};
+pub(crate) use self::signs::find_reason_not_to_trust_text;
 pub(crate) use self::subchart::list_subcharts_in_template_path;
 pub(crate) use self::test_data::is_test_data_folder;
 pub(crate) use self::unjudged::describe_unjudged_objects;

@@ -176,12 +176,8 @@ fn decode_and_parse_manifests(
 ) -> Manifests {
     let decoded = decode_file(&bytes);
     let replaced = decoded.warn_about_invalid_bytes_outside_comments(file_name);
-    let hides_objects = signs::has_objects_that_text_lacks(&bytes, &decoded.text);
-    let reason = match decoded.require_text() {
-        Err(error) => Some(error.to_string()),
-        Ok(()) if hides_objects => Some("mixes UTF-16 with another encoding; save it as UTF-8".to_owned()),
-        Ok(()) => None,
-    };
+    let reason = signs::find_reason_not_to_trust_text(&bytes, &decoded);
+    let hides_objects = reason.is_some() && signs::has_objects_that_text_lacks(&bytes, &decoded.text);
     let unread = reason.map(|reason| Manifests::for_file_that_is_not_text(file_name, reason, &bytes));
     let changed_text = match decoded.text {
         // A copy would double the memory of a large dump.

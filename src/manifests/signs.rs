@@ -1,6 +1,7 @@
 //! Classifies YAML or JSON text without parsing it, for documents that fail to parse or are too large to parse.
 
 use crate::kubernetes::has_redis_keyword;
+use crate::yaml::DecodedFile;
 
 /// For each key in `MANIFEST_KEYS`, true if the key occurs at the top level of a document.
 #[derive(Debug, Default, Clone, Copy)]
@@ -76,6 +77,17 @@ pub(super) fn is_chart_template(file: &str, text: &str) -> bool {
 /// Returns true for a gzip or zip file, which may hold a manifest without showing any sign of it.
 pub(super) fn is_archive(bytes: &[u8]) -> bool {
     bytes.starts_with(b"\x1F\x8B") || bytes.starts_with(b"PK\x03\x04")
+}
+
+/// Returns the reason why the text that was `decoded` from `bytes` may lack some of their objects.
+pub(crate) fn find_reason_not_to_trust_text(bytes: &[u8], decoded: &DecodedFile) -> Option<String> {
+    match decoded.require_text() {
+        Err(error) => Some(error.to_string()),
+        Ok(()) if has_objects_that_text_lacks(bytes, &decoded.text) => {
+            Some("mixes UTF-16 with another encoding; save it as UTF-8".to_owned())
+        }
+        Ok(()) => None,
+    }
 }
 
 /// Returns true if `bytes` show more objects than their decoded `text`, as when `>>` has appended in another encoding.

@@ -30,7 +30,7 @@ pub(crate) use self::edit::{
     EditError, ObjectEdit, edit_document, edit_document_including_anchored_values, format_as_block_yaml,
     redact_document,
 };
-pub(crate) use self::encoding::{InvalidBytes, decode_file};
+pub(crate) use self::encoding::{DecodedFile, InvalidBytes, decode_file};
 pub(crate) use self::hint::{
     describe_invisible_character, find_intended_name_if_misspelt, find_similar_name, format_did_you_mean_or_choices,
     format_did_you_mean_or_limited_choices,

@@ -142,6 +142,10 @@ fn a_redis_that_was_appended_in_another_encoding_fails_the_run() {
         [marked_utf16(SERVICE), CACHE.as_bytes().to_vec()].concat(),
         [marked_utf16(SERVICE), format!("{CACHE}\n").into_bytes()].concat(),
     ] {
+        for (code, bytes, err) in fix_file_and_stream(&input) {
+            assert!(code == 1 && err.contains("save it as UTF-8"), "{err}");
+            assert!(bytes.is_empty() || bytes == input);
+        }
         let answer = piped(&["check", "-"], input);
         assert!(answer.code == 1 && answer.err.contains("save it as UTF-8"), "{}{}", answer.out, answer.err);
     }
