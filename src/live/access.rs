@@ -7,24 +7,26 @@ use std::time::Duration;
 
 use rustls::ClientConfig;
 
+use crate::redis::WrittenLogin;
+
 /// A password. The type has no `Display`, and its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct RedisPassword(String);
+pub(crate) struct RedisPassword(Vec<u8>);
 
 impl RedisPassword {
     /// Takes the first line of a file as the password, since editors add a final line break that is not part of it.
     pub(crate) fn from_first_line_of_file(contents: &str) -> Self {
-        Self(contents.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().to_owned())
+        Self(contents.trim_start_matches('\u{feff}').lines().next().unwrap_or_default().as_bytes().to_vec())
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
-        self.0.as_bytes()
+        &self.0
     }
 }
 
 impl From<String> for RedisPassword {
     fn from(text: String) -> Self {
-        Self(text)
+        Self(text.into_bytes())
     }
 }
 
@@ -40,6 +42,12 @@ pub(crate) struct RedisLogin {
     /// The ACL user; `None` for the user `default`.
     pub(crate) user: Option<String>,
     pub(crate) password: Option<RedisPassword>,
+}
+
+impl From<WrittenLogin> for RedisLogin {
+    fn from(written: WrittenLogin) -> Self {
+        Self { user: written.user, password: Some(RedisPassword(written.password)) }
+    }
 }
 
 /// The settings that all connections of a run share.

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::access::RedisLogin;
 use super::command::ReadOnlyCommand;
 use super::refusal::QueryError;
 use super::reply::Reply;
@@ -26,6 +27,8 @@ pub(super) struct QueryResult {
     /// True if the query failed after a retry with the password from a Secret that the server's own container
     /// references.
     pub(super) has_tried_own_secret: bool,
+    /// The login that got furthest.
+    pub(super) login: RedisLogin,
 }
 
 /// Queries a server or Sentinel, including the values of `directives`. The errors of single commands are returned in
@@ -79,7 +82,7 @@ pub(super) async fn query_server_state(
         node_table,
         announce_directives: announced,
         needs_password: session.has_logged_in,
-        has_tried_own_secret: false,
+        ..QueryResult::default()
     })
 }
 

@@ -10,6 +10,7 @@ mod answers;
 mod certificates;
 mod command;
 mod credentials;
+mod login_search;
 mod members;
 mod pod_servers;
 mod pods;
@@ -23,7 +24,6 @@ mod secrets;
 mod session;
 mod survey;
 mod tls;
-mod written_logins;
 
 pub(crate) use self::access::{ConnectionSettings, LastLogin, RedisLogin, RedisPassword, TlsClientConfigs};
 pub(crate) use self::address::{ServerAddress, is_host_and_port};

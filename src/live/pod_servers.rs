@@ -3,13 +3,14 @@
 use futures_util::{StreamExt as _, stream};
 
 use super::access::RedisLogin;
+use super::answers::QueryResult;
 use super::pods::{ContainerRestarts, RunningPod, StuckPod};
 use super::query::{ContainerQuery, WorkloadQuery};
 use super::refusal::QueryError;
 use super::route::{LoggedInConnection, PodSecrets, ServerQuery, ServerRoute};
 use super::survey::{MAX_CONCURRENT_QUERIES, ServerSurvey, await_with_index};
 use crate::cluster::ReadError;
-use crate::workload::{Answers, LiveServer};
+use crate::workload::LiveServer;
 
 /// The answers of the server in one container of a Pod.
 pub(crate) struct PodServer {
@@ -34,12 +35,6 @@ pub(crate) struct PodEndpoint {
     route: ServerRoute,
     login: RedisLogin,
     secrets: Option<PodSecrets>,
-}
-
-impl PodEndpoint {
-    fn to_server_query<'a>(&'a self, directives: &'a [String]) -> ServerQuery<'a> {
-        ServerQuery { route: self.route.clone(), login: &self.login, secrets: self.secrets.as_ref(), directives }
-    }
 }
 
 #[cfg(test)]
@@ -91,7 +86,7 @@ impl ServerSurvey {
         Ok(servers)
     }
 
-    /// Reconnects to a server, logs in, and reads the server's `INFO`.
+    /// Reconnects to a server with the login that its query found, and reads the server's `INFO`.
     ///
     /// # Errors
     /// Fails if the connection, the login or `INFO` fails.
@@ -99,7 +94,9 @@ impl ServerSurvey {
         &self,
         endpoint: &PodEndpoint,
     ) -> Result<LoggedInConnection, QueryError> {
-        self.querier.connect_and_retry_with_password_from_secret(&endpoint.to_server_query(&[])).await
+        let PodEndpoint { route, login, secrets } = endpoint;
+        let query = ServerQuery { route: route.clone(), login, secrets: secrets.as_ref(), directives: &[] };
+        self.querier.connect_and_read_info(&query).await
     }
 
     async fn query_server_in_container(
@@ -108,14 +105,15 @@ impl ServerSurvey {
         pod: &RunningPod,
         container: &ContainerQuery,
     ) -> PodServer {
-        let ServerQuery { route, login, secrets, .. } = self.build_query_for_pod(query, pod, container);
-        let contact = PodEndpoint { route, login: login.clone(), secrets: secrets.cloned() };
+        let target = self.build_query_for_pod(query, pod, container);
         let restarts = pod.container_restarts(&container.name);
-        let (answers, refusals) = if restarts.is_down {
-            (Answers::default(), vec![QueryError::Unreachable("its container is not running".to_owned())])
+        let QueryResult { answers, errors: refusals, login, .. } = if restarts.is_down {
+            let errors = vec![QueryError::Unreachable("its container is not running".to_owned())];
+            QueryResult { errors, login: target.login.clone(), ..QueryResult::default() }
         } else {
-            self.querier.query_answers_and_errors(&contact.to_server_query(&container.directives)).await
+            self.querier.query_and_retry_with_password_from_secret(&target).await
         };
+        let contact = PodEndpoint { route: target.route, login, secrets: target.secrets.cloned() };
         let (name, limit_bytes) = (pod.name.name.clone(), pod.memory_limit_bytes(&container.name));
         let live = LiveServer { name, container: container.name.clone(), limit_bytes, answers };
         PodServer {

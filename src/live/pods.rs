@@ -145,7 +145,12 @@ fn read_running_pod(pod: &Value, query: &WorkloadQuery) -> Option<RunningPod> {
         let certificates = CertificateKeys::find(pod, container);
         running.secrets.insert(
             container.name.clone(),
-            PodSecrets { passwords, written: container.written_logins.clone(), certificates },
+            PodSecrets {
+                passwords,
+                written: container.written_logins.clone(),
+                has_users: container.has_users,
+                certificates,
+            },
         );
         running.own_logins.insert(
             container.name.clone(),

@@ -4,16 +4,18 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::access::{RedisLogin, RedisPassword};
+use super::access::RedisLogin;
 use super::secret_reader::MAX_PASSWORDS;
 use super::secrets::ContainerLogin;
-use super::written_logins::list_logins_in_file;
 use crate::diagnosis::{ContainerCli, DeclaredSetup, ServerEndpoint};
 use crate::kubernetes::{
     Inventory, ObjectRef, array_at, find_argo_rollout_of_deployment_scaled_to_zero, strings_at, text_at,
 };
-use crate::redis::{has_one_plain_value, has_placeholder};
-use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene, Tristate};
+use crate::redis::{
+    has_one_plain_value, has_placeholder, is_password_placeholder, list_logins_of_lines, parse_login_lines_of_file,
+    parse_login_options,
+};
+use crate::rules::{Context, Derivation, Door, Lifecycle, Port, Scene, StartVariant, Tristate};
 use crate::workload::{Config, Container, Fact, LiveServer, Needs, Role, Workload};
 
 /// The data that is needed to query a workload's servers. The continuous audit keeps this small struct between its
@@ -206,29 +208,28 @@ impl ContainerQuery {
     }
 }
 
-/// The model hides passwords, so they are read from the texts. An init container may copy the server's file.
+/// Lists the logins of the model, and then those of its raw texts: the model lacks an ACL file, and whatever an
+/// unknown script copies or passes on.
 fn list_written_logins(scene: &Scene, server: &Container) -> Vec<RedisLogin> {
-    let mut logins = Vec::new();
     let own = scene.container_json(server);
-    let line = [strings_at(own, "/command"), strings_at(own, "/args")].concat().join(" ");
-    for rest in line.split("--requirepass ").skip(1) {
-        logins.extend(list_logins_in_file(&format!(
-            "requirepass {}",
-            rest.split_whitespace().next().unwrap_or_default()
-        )));
-    }
-    for container in [own].into_iter().chain(array_at(scene.pod_spec(), "/initContainers")) {
+    let mut lines = Vec::new();
+    for container in array_at(scene.pod_spec(), "/initContainers").iter().chain([own]) {
         for file in scene.list_mounted_files(container) {
-            logins.extend(list_logins_in_file(file.contents().unwrap_or_default()));
+            lines.extend(parse_login_lines_of_file(&file.path, file.contents().unwrap_or_default()));
         }
     }
-    let is_literal = |password: &RedisPassword| {
-        let bytes = password.as_bytes();
-        !bytes.is_empty() && !bytes.starts_with(b"$") && !has_placeholder(bytes)
-    };
-    logins.retain(|login| login.password.as_ref().is_some_and(is_literal));
-    logins.dedup();
-    logins.truncate(MAX_PASSWORDS);
+    lines.extend(parse_login_options(&[strings_at(own, "/command"), strings_at(own, "/args")].concat()));
+    for variant in StartVariant::list_for_container(server) {
+        lines.extend_from_slice(variant.known_config_lines());
+    }
+    let mut logins = Vec::new();
+    for written in list_logins_of_lines(&lines) {
+        let is_literal = !written.password.starts_with(b"$") && !is_password_placeholder(&written.password);
+        let login = RedisLogin::from(written);
+        if is_literal && logins.len() < MAX_PASSWORDS && !logins.contains(&login) {
+            logins.push(login);
+        }
+    }
     logins
 }
 
@@ -280,13 +281,14 @@ mod tests {
 
     use super::*;
     use crate::kubernetes::Snapshot;
+    use crate::live::access::RedisPassword;
 
     #[test]
     fn a_password_in_a_config_map_or_an_argument_is_a_login_and_a_variable_is_none() {
         let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": "shop"},
             "data": {"redis.conf": "requirepass in-file"}});
         let inventory = Snapshot::complete([&Arc::new(config)]);
-        for (word, expected) in [("in-args", &["in-args", "in-file"][..]), ("$(PASSWORD)", &["in-file"])] {
+        for (word, expected) in [("in args", &["in args", "in-file"][..]), ("$(PASSWORD)", &["in-file"])] {
             let container = json!({"name": "redis", "image": "redis:7.4", "args": ["/conf/redis.conf", "--requirepass", word],
                 "volumeMounts": [{"name": "conf", "mountPath": "/conf"}]});
             let pod = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "shop"},

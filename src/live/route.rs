@@ -12,10 +12,11 @@ use tokio_rustls::TlsConnector;
 use super::access::{ConnectionSettings, RedisLogin};
 use super::answers::{QueryResult, query_info, query_server_state};
 use super::certificates::CertificateKeys;
+use super::login_search::LoginSearch;
 use super::query::ContainerQuery;
 use super::refusal::QueryError;
 use super::replication;
-use super::secret_reader::{LoginsFromSecret, SecretReader};
+use super::secret_reader::{KeyScope, LoginsFromSecret, SecretReader};
 use super::secrets::SecretKey;
 use super::session::{RedisSession, ServerStream};
 use crate::cluster::{ClusterReader, ReadError};
@@ -50,7 +51,24 @@ pub(crate) struct PodSecrets {
     pub(super) passwords: Vec<SecretKey>,
     /// The logins that the workload or its ConfigMaps spell out.
     pub(super) written: Vec<RedisLogin>,
+    /// True if the server's configuration defines ACL users.
+    pub(super) has_users: bool,
     pub(super) certificates: CertificateKeys,
+}
+
+impl PodSecrets {
+    /// Lists the logins from the Secrets and from the workload, the likeliest first.
+    async fn read_logins(
+        &self,
+        reader: &mut SecretReader<'_>,
+        scope: KeyScope,
+    ) -> Result<LoginsFromSecret, QueryError> {
+        let read = reader.read_logins(&self.passwords, scope).await;
+        let mut found = if self.written.is_empty() { read? } else { read.unwrap_or_default() };
+        let at = if found.is_own { found.logins.len() } else { 0 };
+        found.logins.splice(at..at, self.written.iter().cloned());
+        Ok(found)
+    }
 }
 
 /// A server to query, with its login and the directives to read.
@@ -85,31 +103,17 @@ impl ServerQuerier {
     }
 
     pub(super) async fn query_and_retry_with_password_from_secret(&self, query: &ServerQuery<'_>) -> QueryResult {
-        let mut failed = QueryResult { needs_password: query.login.password.is_some(), ..QueryResult::default() };
+        let needs_password = query.login.password.is_some();
+        let mut failed = QueryResult { needs_password, login: query.login.clone(), ..QueryResult::default() };
         let tls = match self.choose_tls(query).await {
             Ok(tls) => tls,
             Err(error) => return QueryResult { errors: vec![error], ..failed },
         };
-        let mut result = self.query_with_login(query, tls.as_ref(), query.login).await;
-        if query.should_retry_with_secret(result.as_ref().err()) {
-            failed.needs_password = true;
-            match self.read_logins_from_pod_secret(query).await {
-                Ok(secret) => {
-                    failed.has_tried_own_secret = secret.is_own;
-                    for login in &secret.logins {
-                        if query.should_retry_with_secret(result.as_ref().err()) {
-                            result = self.query_with_login(query, tls.as_ref(), login).await;
-                        }
-                    }
-                }
-                Err(error) => result = Err(error),
-            }
-            if let Some(login) = self.find_last_login(query, result.as_ref().err()) {
-                result = self.query_with_login(query, tls.as_ref(), login).await;
-            }
-        }
-        match result {
-            Ok(examination) => examination,
+        let search = self.search_for_login(query, tls.as_ref()).await;
+        failed.needs_password |= search.has_retried();
+        failed.has_tried_own_secret = search.has_tried_own_secret;
+        match search.result {
+            Ok(examination) => QueryResult { login: search.login, ..examination },
             Err(error @ QueryError::OutOfConnections) => QueryResult {
                 answers: Answers { is_at_maxclients: true, ..Answers::default() },
                 errors: vec![error],
@@ -123,38 +127,52 @@ impl ServerQuerier {
         }
     }
 
-    pub(super) async fn connect_and_retry_with_password_from_secret(
+    /// Queries a server with its given login, and then with those of its Pod until one may run every command.
+    async fn search_for_login(&self, query: &ServerQuery<'_>, tls: Option<&Arc<ClientConfig>>) -> LoginSearch {
+        let mut search = LoginSearch::new(query.login, self.query_with_login(query, tls, query.login).await);
+        // A direct address gets no other password, because only a port-forward is sure to reach the Pod.
+        let (ServerRoute::Pod { namespace, name, .. }, Some(cluster), Some(secrets)) =
+            (&query.route, &self.cluster, query.secrets)
+        else {
+            return search;
+        };
+        let mut reader = SecretReader::new(cluster, namespace);
+        for scope in [KeyScope::UpToOwn, KeyScope::All] {
+            if search.is_over() {
+                break;
+            }
+            match secrets.read_logins(&mut reader, scope).await {
+                Ok(found) => {
+                    search.has_tried_own_secret = found.is_own;
+                    for login in &found.logins {
+                        if search.should_try(login) {
+                            search.record(login, self.query_with_login(query, tls, login).await);
+                        }
+                    }
+                }
+                Err(error) => search.record(query.login, Err(error)),
+            }
+            // The container's own password is the only one, unless the server has several users.
+            if !search.has_tried_own_secret || (search.has_refused_all() && !secrets.has_users) {
+                break;
+            }
+        }
+        if let Some(last) = &self.settings.last_login
+            && !search.is_over()
+        {
+            let login = last.take_for_pod(namespace, name);
+            search.record(login, self.query_with_login(query, tls, login).await);
+        }
+        search
+    }
+
+    /// Connects with the query's login, and tries no other.
+    pub(super) async fn connect_and_read_info(
         &self,
         query: &ServerQuery<'_>,
     ) -> Result<LoggedInConnection, QueryError> {
         let tls = self.choose_tls(query).await?;
-        let mut opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), query.login).await;
-        if !query.should_retry_with_secret(opened.as_ref().err()) {
-            return opened;
-        }
-        match self.read_logins_from_pod_secret(query).await {
-            Ok(secret) => {
-                for login in &secret.logins {
-                    if query.should_retry_with_secret(opened.as_ref().err()) {
-                        opened = self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await;
-                    }
-                }
-            }
-            Err(error) => opened = Err(error),
-        }
-        match self.find_last_login(query, opened.as_ref().err()) {
-            Some(login) => self.connect_with_login_and_read_info(&query.route, tls.as_ref(), login).await,
-            None => opened,
-        }
-    }
-
-    fn find_last_login(&self, query: &ServerQuery<'_>, error: Option<&QueryError>) -> Option<&RedisLogin> {
-        match (&query.route, error?) {
-            (ServerRoute::Pod { namespace, name, .. }, QueryError::WrongPassword | QueryError::NoSecret(_)) => {
-                Some(self.settings.last_login.as_ref()?.take_for_pod(namespace, name))
-            }
-            _ => None,
-        }
+        self.connect_with_login_and_read_info(&query.route, tls.as_ref(), query.login).await
     }
 
     /// Returns the TLS configuration for a server; `None` for a plain connection.
@@ -180,21 +198,6 @@ impl ServerQuerier {
             (None, None) => return Err(QueryError::NoAuthority("pass --live-secrets, or --live-ca FILE".to_owned())),
         };
         Ok(Some(configs.for_port_forwards))
-    }
-
-    /// Reads the logins from the Secret that the server's Pod references. A direct address never gets this password,
-    /// because only a port-forward is sure to reach that Pod.
-    async fn read_logins_from_pod_secret(&self, query: &ServerQuery<'_>) -> Result<LoginsFromSecret, QueryError> {
-        match (&query.route, &self.cluster, query.secrets) {
-            (ServerRoute::Pod { namespace, .. }, Some(cluster), Some(keys)) => {
-                let read = SecretReader::new(cluster, namespace).read_logins(&keys.passwords).await;
-                let mut found = if keys.written.is_empty() { read? } else { read.unwrap_or_default() };
-                let at = if found.is_own { found.logins.len() } else { 0 };
-                found.logins.splice(at..at, keys.written.iter().cloned());
-                Ok(found)
-            }
-            _ => Err(QueryError::NoPassword),
-        }
     }
 
     async fn connect_with_login_and_read_info(
@@ -254,12 +257,6 @@ impl ServerQuerier {
                 start_tls(Box::new(stream), tls, name).await
             }
         }
-    }
-}
-
-impl ServerQuery<'_> {
-    fn should_retry_with_secret(&self, error: Option<&QueryError>) -> bool {
-        self.secrets.is_some() && matches!(error, Some(QueryError::NoPassword | QueryError::WrongPassword))
     }
 }
 

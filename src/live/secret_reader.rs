@@ -1,15 +1,25 @@
 //! Reads the passwords and certificates that one Pod names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::access::{RedisLogin, RedisPassword};
 use super::refusal::QueryError;
 use super::secrets::{SecretKey, is_named_like_password};
-use super::written_logins::{is_settings_file, list_logins_in_file};
 use crate::cluster::{ClusterReader, ReadError};
+use crate::redis::{list_logins_of_lines, parse_login_lines_of_file};
 
 /// A server logs each failed login.
 pub(super) const MAX_PASSWORDS: usize = 3;
+/// A password may have several users and spellings.
+const MAX_LOGINS: usize = 3 * MAX_PASSWORDS;
+
+/// Which of a Pod's Secret keys are read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyScope {
+    /// Stop at a password that the server's own container names as such.
+    UpToOwn,
+    All,
+}
 
 /// Requests each Secret once.
 pub(super) struct SecretReader<'a> {
@@ -26,6 +36,14 @@ pub(super) struct LoginsFromSecret {
     pub(super) logins: Vec<RedisLogin>,
     /// True if the server's own container names one of the passwords as such.
     pub(super) is_own: bool,
+}
+
+impl LoginsFromSecret {
+    fn add(&mut self, login: RedisLogin) {
+        if self.logins.len() < MAX_LOGINS && !self.logins.contains(&login) {
+            self.logins.push(login);
+        }
+    }
 }
 
 impl<'a> SecretReader<'a> {
@@ -51,26 +69,32 @@ impl<'a> SecretReader<'a> {
         self.read_secret(&key.secret).await.get(&key.key).cloned()
     }
 
-    pub(super) async fn read_logins(mut self, keys: &[SecretKey]) -> Result<LoginsFromSecret, QueryError> {
-        let (mut found, mut passwords) = (LoginsFromSecret::default(), Vec::new());
+    pub(super) async fn read_logins(
+        &mut self,
+        keys: &[SecretKey],
+        scope: KeyScope,
+    ) -> Result<LoginsFromSecret, QueryError> {
+        let (mut found, mut passwords) = (LoginsFromSecret::default(), BTreeSet::new());
         for key in keys {
             for login in list_logins(self.read_secret(&key.secret).await, key) {
                 found.is_own |= key.is_own;
-                if passwords.len() < MAX_PASSWORDS && !passwords.contains(&login.password) {
-                    passwords.push(login.password.clone());
+                let password = login.password.as_ref().map(|password| password.as_bytes().trim_ascii().to_vec());
+                if passwords.len() < MAX_PASSWORDS || passwords.contains(&password) {
+                    passwords.insert(password);
                     if login.user.is_none() && key.user.is_some() {
-                        found.logins.push(RedisLogin { user: key.user.clone(), ..login.clone() });
+                        found.add(RedisLogin { user: key.user.clone(), ..login.clone() });
                     }
-                    found.logins.push(login);
+                    found.add(login);
                 }
             }
-            if found.is_own || passwords.len() == MAX_PASSWORDS || (key.is_own && self.failure.is_some()) {
+            let has_met_own = found.is_own || (key.is_own && self.failure.is_some());
+            if passwords.len() == MAX_PASSWORDS || (has_met_own && scope == KeyScope::UpToOwn) {
                 break;
             }
         }
         if passwords.is_empty() {
             let reason = "none was recognised in the Secrets that the Pod names; use --live-credentials FILE";
-            return Err(QueryError::NoSecret(self.failure.unwrap_or(reason.to_owned())));
+            return Err(QueryError::NoSecret(self.failure.as_deref().unwrap_or(reason).to_owned()));
         }
         Ok(found)
     }
@@ -84,15 +108,28 @@ fn list_logins(secret: &BTreeMap<String, Vec<u8>>, wanted: &SecretKey) -> Vec<Re
     for (key, value) in &entries {
         let Ok(text) = str::from_utf8(value) else { continue };
         let is_likely = is_named_like_password(key) || (entries.len() == 1 && !text.contains(' '));
-        if is_settings_file(key, text) {
-            logins.extend(list_logins_in_file(text));
+        let lines = parse_login_lines_of_file(key, text);
+        // A file of settings is no password, even if it has only one line.
+        if !lines.is_empty() || key.ends_with(".conf") || key.ends_with(".acl") {
+            logins.extend(list_logins_of_lines(&lines).into_iter().map(RedisLogin::from));
         } else if wanted.is_own || (is_likely && text.trim_end().lines().count() == 1) {
-            let password =
-                if wanted.is_file { RedisPassword::from_first_line_of_file(text) } else { text.to_owned().into() };
-            logins.push(RedisLogin { user: None, password: Some(password) });
+            for password in list_spellings(text, wanted) {
+                logins.push(RedisLogin { user: None, password: Some(password) });
+            }
         }
     }
     logins
+}
+
+/// Lists the passwords that a server may have made of a value. An argument keeps a final line break, while a shell and
+/// a line of redis.conf drop it.
+fn list_spellings(text: &str, key: &SecretKey) -> Vec<RedisPassword> {
+    if key.is_file {
+        return vec![RedisPassword::from_first_line_of_file(text)];
+    }
+    let mut spellings = vec![text, text.trim_end_matches('\n'), text.trim_ascii()];
+    spellings.dedup();
+    spellings.into_iter().map(|spelling| RedisPassword::from(spelling.to_owned())).collect()
 }
 
 #[cfg(test)]
@@ -109,6 +146,7 @@ mod tests {
             (&[("users.acl", "user default on >own ~* +@all")], &["own"]),
             (&[("auth", "user default on #5e88 ~* +@all")], &[]),
             (&[("settings", "maxmemory 2gb")], &[]),
+            (&[("auth", "REQUIREPASS\town")], &["own"]),
         ] {
             let secret = entries.iter().map(|(key, value)| ((*key).to_owned(), value.as_bytes().to_vec())).collect();
             let login = |word: &&str| RedisLogin { user: None, password: Some((*word).to_owned().into()) };
@@ -118,6 +156,16 @@ mod tests {
                 expected,
                 "{entries:?}"
             );
+        }
+    }
+
+    #[test]
+    fn a_variable_is_tried_with_and_without_its_line_break() {
+        for (text, expected) in
+            [("word", &["word"][..]), ("word\n", &["word\n", "word"]), ("word\r\n", &["word\r\n", "word\r", "word"])]
+        {
+            let expected: Vec<_> = expected.iter().map(|word| RedisPassword::from((*word).to_owned())).collect();
+            assert_eq!(list_spellings(text, &SecretKey::default()), expected, "{text:?}");
         }
     }
 }

@@ -36,8 +36,7 @@ pub(super) struct SecretKey {
     pub(super) secret: String,
     /// Empty if the Pod takes all keys of the Secret.
     pub(super) key: String,
-    /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file, but not of a
-    /// variable.
+    /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file.
     pub(super) is_file: bool,
     /// The ACL user from the environment of the container that references this key.
     pub(super) user: Option<String>,

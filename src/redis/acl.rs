@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::line::split_line;
+use super::line::split_acl_file_line;
 use super::value_error::ValueError;
 use super::versions::{Product, ReleaseSet};
 
@@ -52,7 +52,7 @@ pub(crate) fn validate_acl_file(text: &[u8]) -> Result<(), ValueError> {
             continue;
         }
         let number = index + 1;
-        let words = split_line(line).map_err(|_| ValueError::new(format!("line {number} has unbalanced quotes")))?;
+        let words = split_acl_file_line(line);
         match words.split_first() {
             Some((keyword, rest)) if keyword == b"user" && !rest.is_empty() => {
                 users
@@ -178,5 +178,17 @@ fn validate_acl_rule_and_update_wildcard_flags(
             Some((b'>' | b'<' | b'~' | b'&' | b'+' | b'-' | b'(', _)) => Ok(()),
             _ => Err(ValueError::new(SYNTAX)),
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::validate_acl_file;
+
+    /// As on Redis 6.2 to 8.8, and Valkey 9.1.
+    #[test]
+    fn quotes_are_plain_text_in_an_acl_file() {
+        assert!(validate_acl_file(b"user admin on >it's  +@all\r\n").is_ok());
+        assert!(validate_acl_file(b"user admin on \">two words\" +@all").is_err());
     }
 }

@@ -71,6 +71,11 @@ pub(crate) fn all_releases_read_appended_option_as_own_directive(args: &[Vec<u8>
     })
 }
 
+/// Returns the options among `args` as lines of redis.conf.
+pub(super) fn convert_options_to_config_text(args: &[Vec<u8>]) -> Vec<u8> {
+    parse_command_line(args, OptionSyntax::AlwaysStartsOption).options
+}
+
 fn parse_command_line(args: &[Vec<u8>], syntax: OptionSyntax) -> ParsedCommandLine {
     let mut parsed = ParsedCommandLine::default();
     let Some(first) = args.first() else { return parsed };

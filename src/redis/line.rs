@@ -44,6 +44,11 @@ pub(crate) fn split_line_with_quote_syntax(line: &[u8], quotes: QuoteSyntax) -> 
     }
 }
 
+/// Splits a line of an ACL file. The server splits it only at spaces, and takes quotes as plain text.
+pub(super) fn split_acl_file_line(line: &[u8]) -> Vec<Vec<u8>> {
+    line.trim_ascii().split(|byte| *byte == b' ').filter(|word| !word.is_empty()).map(<[u8]>::to_vec).collect()
+}
+
 /// Returns true for the bytes of C's `isspace`, which include vertical tab and form feed.
 fn is_c_whitespace(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)

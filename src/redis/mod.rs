@@ -21,6 +21,7 @@ mod kind;
 mod line;
 mod load;
 mod loaded;
+mod logins;
 mod malformed;
 mod memory;
 mod near_miss;
@@ -57,6 +58,7 @@ pub(crate) use self::loaded::RefusalKind;
 pub(crate) use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
+pub(crate) use self::logins::{WrittenLogin, list_logins_of_lines, parse_login_lines_of_file, parse_login_options};
 pub(crate) use self::memory::Bytes;
 pub(crate) use self::near_miss::find_intended_directive_for_typo;
 pub(crate) use self::passwords::{

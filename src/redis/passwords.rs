@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use super::line::split_line;
+use super::line::split_acl_file_line;
 use super::loaded::{Applied, Origin};
 use super::redacted::Passwords;
 use super::refused::has_placeholder;
@@ -103,7 +103,7 @@ pub(crate) fn parse_user_lines_of_acl_file(path: &str, text: &str) -> Vec<Applie
     let path: Arc<str> = path.into();
     let mut users = Vec::new();
     for (line, text) in (1..).zip(text.lines()) {
-        let mut words = split_line(text.as_bytes()).unwrap_or_default().into_iter();
+        let mut words = split_acl_file_line(text.as_bytes()).into_iter();
         if words.next().is_some_and(|keyword| keyword == b"user") {
             let words = words.map(|word| Word::new(word, true)).collect();
             let origin = Origin::File { path: Arc::clone(&path), line };

@@ -106,7 +106,7 @@ fn list_non_password_rules_unless_selector_or_placeholder(words: &[Word]) -> Opt
     Some(rules)
 }
 
-fn acl_rules_allow_command(rules: &[String], command: &str, command_categories: &[&str]) -> bool {
+pub(super) fn acl_rules_allow_command(rules: &[String], command: &str, command_categories: &[&str]) -> bool {
     let mut is_allowed = false;
     for rule in rules {
         match (rule.as_str(), rule.split_at_checked(1)) {

@@ -4,6 +4,7 @@ mod effects;
 mod fixed;
 mod kills;
 mod lasting;
+mod logins;
 mod mixed;
 mod operators;
 mod printed;
