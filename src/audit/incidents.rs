@@ -226,7 +226,8 @@ fn classify_container_failure(state: &FailingContainer, container: Option<&Conta
 /// sends SIGTERM, on which Redis exits with 0, and later SIGKILL, but only after the probe has failed often enough.
 fn may_be_probe_kill(exit: ContainerExit, container: &Container) -> bool {
     let mut probes = [&container.probes.liveness, &container.probes.startup].into_iter().flatten();
-    matches!(exit.code, 0 | SIGKILL | SIGTERM)
+    // An exporter is a Go program, which exits with 2 on a SIGTERM that it does not handle.
+    (matches!(exit.code, 0 | SIGKILL | SIGTERM) || (exit.code == 2 && container.role == Role::Exporter))
         && probes.any(|probe| {
             let tries = probe.failure_threshold.saturating_sub(1).saturating_mul(probe.period_seconds);
             // One second is subtracted, since the container's start and exit times are in whole seconds.

@@ -92,8 +92,8 @@ pub use self::text::{notice_page, page};
 pub(crate) use self::topics::ExplainPage;
 pub(crate) use self::trend::TrendPoint;
 pub(crate) use self::triage::{
-    AdoptionState, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory, ReadinessBlocker,
-    SuggestedCommandBuilder, WorkloadHistory, kubectl_short_kind,
+    AdoptionState, FailedProbe, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory,
+    ReadinessBlocker, SuggestedCommandBuilder, WorkloadHistory, kubectl_short_kind,
 };
 pub(crate) use self::trial::TrialWithSettings;
 pub(crate) use self::trial::{

@@ -22,6 +22,19 @@ pub(crate) enum Harm {
     Outage,
 }
 
+/// The way in which a probe has failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ProbeSymptom {
+    /// It got no answer in time.
+    TimedOut,
+    /// Nothing listened yet.
+    NotStarted,
+    /// The server answered `LOADING`.
+    Loading,
+    /// It got another answer or error.
+    Other,
+}
+
 impl Harm {
     /// Returns true if a high-severity finding with this harm keeps a server from serving at all.
     pub(super) fn prevents_serving(self) -> bool {

@@ -10,7 +10,7 @@ use super::configured::ConfiguredRule;
 use super::door::Door;
 use super::fault::OutageCause;
 use super::finding::Severity;
-use super::harm::Harm;
+use super::harm::{Harm, ProbeSymptom};
 use super::input::RequiredRuleInput;
 use super::profile::{AUDIT, Profiles};
 use super::same_cause::SameCause;
@@ -68,6 +68,8 @@ pub struct RuleInfo {
     pub(crate) settings: Option<SettingGroup>,
     /// The kind of incident that the rule's findings can lead to, such as an OOM kill.
     pub(crate) harm: Option<Harm>,
+    /// The only way in which the rule's findings make a probe fail; `None` if there are several.
+    pub(crate) probe_symptom: Option<ProbeSymptom>,
     /// The faults diagnosed on a running server for which a finding of this rule is the explanation.
     pub(crate) explains: &'static [OutageCause],
     /// The kind of harm that the rule detects in an update; `None` unless the rule compares the old and the new
@@ -145,6 +147,7 @@ impl RuleInfo {
         alias: None,
         settings: None,
         harm: None,
+        probe_symptom: None,
         explains: &[],
         change_harm: None,
         input: None,

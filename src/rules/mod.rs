@@ -97,7 +97,7 @@ pub(crate) use self::finding::ALSO_HERE;
 pub use self::finding::Severity;
 pub(crate) use self::finding::{Edit, Fix, Identity};
 pub(crate) use self::gap::is_made_worse;
-pub(crate) use self::harm::Harm;
+pub(crate) use self::harm::{Harm, ProbeSymptom};
 pub(crate) use self::info::{Doors, FixSafety, Stage};
 pub(crate) use self::info::{GivenMemory, SettingGroup};
 #[doc(hidden)]

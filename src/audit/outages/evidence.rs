@@ -222,13 +222,18 @@ impl OutageEvidence {
 
     /// Lists the raw messages of a Pod's Events since a Unix time, the latest first.
     pub(in crate::audit) fn list_event_messages(&self, pod: &PodState, since_unix_seconds: i64) -> Vec<&str> {
+        self.list_events_of_pod(pod, since_unix_seconds).into_iter().map(|event| event.message.as_str()).collect()
+    }
+
+    /// Lists a Pod's Events since a Unix time, the latest first.
+    pub(super) fn list_events_of_pod(&self, pod: &PodState, since_unix_seconds: i64) -> Vec<&Event> {
         let object = json!({"kind": "Pod", "metadata": {"name": pod.name.name, "uid": pod.uid}});
         let all = self.events_in_namespace(&pod.name.namespace).iter();
         let mut events: Vec<&Event> = all
             .filter(|event| event.is_about_object(&object) && event.last_seen.as_second() >= since_unix_seconds)
             .collect();
         events.sort_by_key(|event| std::cmp::Reverse(event.last_seen));
-        events.into_iter().map(|event| event.message.as_str()).collect()
+        events
     }
 
     /// Lists an object's Events that have one of these reasons, the latest first.

@@ -6,11 +6,13 @@
 mod event;
 mod evidence;
 mod find;
+mod probe_failure;
 mod readiness;
 mod reason;
 mod subject;
 
 pub(crate) use self::evidence::OutageEvidence;
 pub(super) use self::find::{Outage, find_outages};
+pub(super) use self::probe_failure::FailedRun;
 pub(super) use self::readiness::is_within_grace_period;
 pub(crate) use self::subject::MonitoredWorkload;

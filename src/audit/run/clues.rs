@@ -6,8 +6,8 @@ use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
 use super::session::ClusterSession;
-use crate::audit::outages::OutageEvidence;
-use crate::audit::pods::{FailingContainer, PodState, RedisPodIndex};
+use crate::audit::outages::{FailedRun, OutageEvidence};
+use crate::audit::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
 use crate::audit::revisions::{find_previous_revision, list_revisions, revision_kind_for_workload};
 use crate::cluster::{ClusterReader, LatestOrPreviousContainer, ReadError};
 use crate::diagnosis::{
@@ -16,8 +16,8 @@ use crate::diagnosis::{
 use crate::kubernetes::ObjectRef;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
-use crate::report::{Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
-use crate::rules::OutageCause;
+use crate::report::{FailedProbe, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
+use crate::rules::{OutageCause, ProbeSymptom};
 use crate::workload::{Container, Role};
 
 /// The maximum number of incidents in one audit for which logs and revisions are fetched.
@@ -63,9 +63,11 @@ pub(super) fn list_incidents_to_investigate<'a>(
     for (workload, history) in workloads.iter().zip(histories) {
         let WorkloadHistory { incidents, verdict, .. } = history;
         let surroundings = PeerContext { workloads, pods, verdict: verdict.as_ref().map(|verdict| &verdict.diagnosis) };
-        investigations.extend(incidents.iter_mut().filter_map(|incident| {
-            IncidentInvestigation::for_failing_redis_container(workload, incident, surroundings)
-        }));
+        investigations.extend(
+            incidents
+                .iter_mut()
+                .filter_map(|incident| IncidentInvestigation::for_failing_container(workload, incident, surroundings)),
+        );
     }
     investigations
 }
@@ -97,7 +99,7 @@ impl IncidentCauseSearch {
 }
 
 impl<'a> IncidentInvestigation<'a> {
-    fn for_failing_redis_container(
+    fn for_failing_container(
         workload: &'a ManifestWorkload<'a>,
         incident: &'a mut Incident,
         surroundings: PeerContext<'a>,
@@ -121,7 +123,8 @@ impl<'a> IncidentInvestigation<'a> {
             .first()?;
         let names = incident.container.as_ref().map_or(pod.unready_containers.as_slice(), slice::from_ref);
         let mut containers = workload.workload.containers.iter().filter(|container| names.contains(&container.name));
-        let container = containers.find(|container| container.role.is_redis() || container.role == Role::Unknown)?;
+        let container =
+            containers.find(|container| may_run_redis(container) || incident.kind == IncidentKind::ProbeKilled)?;
         Some(Self {
             workload,
             peer_context: surroundings,
@@ -148,7 +151,7 @@ impl<'a> IncidentInvestigation<'a> {
             self.revisions = list_revisions(reader, &self.workload.workload.object).await;
         }
         let runs: &[LatestOrPreviousContainer] = match self.find_container_state() {
-            _ if !reads_logs => &[],
+            _ if !reads_logs || !may_run_redis(self.container) => &[],
             Some(state) if !state.is_running => {
                 &[LatestOrPreviousContainer::Latest, LatestOrPreviousContainer::Previous]
             }
@@ -168,17 +171,42 @@ impl<'a> IncidentInvestigation<'a> {
         Ok(())
     }
 
-    fn set_incident_cause_and_advice(self, evidence: &OutageEvidence) {
-        let exit =
-            self.find_container_state().and_then(|state| state.last_exit).filter(|_| self.is_about_exited_container());
+    fn find_exit(&self) -> Option<ContainerExit> {
+        if self.is_about_exited_container() { self.find_container_state()?.last_exit } else { None }
+    }
+
+    /// Returns `None` if the Pod's status has no time with which Events could be compared.
+    fn find_failed_run(&self) -> Option<FailedRun<'a>> {
+        let exit = self.find_exit();
         let restarted = self
             .find_container_state()
             .filter(|state| state.has_restarted_without_last_state())
             .and_then(|state| state.started);
-        let since = exit.and_then(|exit| exit.time).or(restarted).into_iter().chain(self.pod.unready_since).min();
-        let messages = since
-            .map(|since| evidence.list_event_messages(self.pod, since.as_second() - EVENT_LOOKBACK_SECONDS))
-            .unwrap_or_default();
+        let ended = exit.and_then(|exit| exit.time).or(restarted);
+        let since = ended.into_iter().chain(self.pod.unready_since).min()?;
+        Some(FailedRun {
+            pod: self.pod,
+            container: self.container,
+            since: since.as_second() - EVENT_LOOKBACK_SECONDS,
+            end: match ended {
+                Some(time) if self.is_about_exited_container() => time.as_second(),
+                _ => i64::MAX,
+            },
+            seconds: exit.and_then(|exit| exit.seconds),
+            is_looping: self.incident.is_down,
+        })
+    }
+
+    fn set_incident_cause_and_advice(self, evidence: &OutageEvidence) {
+        let (exit, run) = (self.find_exit(), self.find_failed_run());
+        let failed_probe = run.and_then(|run| run.find_failed_probe(evidence));
+        if !may_run_redis(self.container) {
+            if let Some(probe) = failed_probe {
+                blame_probe(self.incident, probe);
+            }
+            return;
+        }
+        let messages = run.map(|run| run.list_event_messages(evidence)).unwrap_or_default();
         let crash = self.build_crash_context();
         let sources = [
             ("its log", self.fatal_log_message),
@@ -198,11 +226,9 @@ impl<'a> IncidentInvestigation<'a> {
         // A server that is running again needs no repair and no restart.
         let is_failing = self.incident.is_down || self.pod.unready_since.is_some() || is_loading;
         let (log, incident) = (self.build_kubectl_logs_command(), self.incident);
-        let probes: Vec<&str> =
-            messages.iter().copied().filter(|message| mentions_liveness_or_startup_probe(message)).collect();
         let is_killed = incident.kind == IncidentKind::ProbeKilled;
-        let is_stuck_loading = probes.iter().any(|event_text| event_text.contains("LOADING"))
-            || (is_loading && (incident.is_down || !probes.is_empty()));
+        let is_stuck_loading = failed_probe.is_some_and(|probe| probe.symptom == Some(ProbeSymptom::Loading))
+            || (is_loading && (incident.is_down || failed_probe.is_some()));
 
         if is_failing
             && older_image.is_some()
@@ -225,9 +251,8 @@ impl<'a> IncidentInvestigation<'a> {
             incident.fault = Some(OutageCause::Loading);
             incident.explanation = Some("its liveness or startup probe kills it while it loads its data".to_owned());
             incident.recovery = crash.choose_first_recovery_step(OutageCause::Loading);
-        } else if is_killed && !probes.is_empty() {
-            incident.fault = Some(OutageCause::ProbeFailed);
-            incident.explanation = Some("an Event says that its liveness or startup probe failed".to_owned());
+        } else if is_killed && let Some(probe) = failed_probe {
+            blame_probe(incident, probe);
         }
     }
 
@@ -283,7 +308,14 @@ fn is_about_unreadable_data(cause: OutageCause) -> bool {
     )
 }
 
-fn mentions_liveness_or_startup_probe(event_message: &str) -> bool {
-    let event_message = event_message.to_ascii_lowercase();
-    event_message.contains("liveness probe") || event_message.contains("startup probe")
+fn may_run_redis(container: &Container) -> bool {
+    container.role.is_redis() || container.role == Role::Unknown
+}
+
+fn blame_probe(incident: &mut Incident, probe: FailedProbe) {
+    let detail =
+        if probe.symptom == Some(ProbeSymptom::TimedOut) { ": it got no answer within its timeout" } else { "" };
+    incident.fault = Some(OutageCause::ProbeFailed);
+    incident.explanation = Some(format!("an Event says that its liveness or startup probe failed{detail}"));
+    incident.failed_probe = Some(probe);
 }

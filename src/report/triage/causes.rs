@@ -1,6 +1,6 @@
 //! Ranks findings by harm, finds the finding that most likely caused an incident, and groups findings by cause.
 
-use super::incident::{Incident, IncidentKind, LikelyCause};
+use super::incident::{FailedProbe, Incident, IncidentKind, LikelyCause};
 use crate::report::{CheckedFinding, CheckedWorkload};
 use crate::rules::{self, Finding, Harm, OutageCause, Rank, Severity, UNKNOWN_FACT, Urgency};
 
@@ -80,7 +80,21 @@ fn can_explain_incident(checked: &CheckedWorkload, finding: &Finding, incident: 
     incident.harm.is_some()
         && find_harm_of_rule(finding) == incident.harm
         && can_cause
+        && incident.failed_probe.is_none_or(|probe| fits_failed_probe(finding, probe))
         && (is_harm_proved || finding.severity == Severity::High)
+}
+
+/// Returns false if `finding` is about the other probe, or predicts another failure than the Events show.
+fn fits_failed_probe(finding: &Finding, probe: FailedProbe) -> bool {
+    let place = finding.at.at.to_string();
+    if ["livenessProbe", "startupProbe"].into_iter().any(|field| field != probe.field && place.contains(field)) {
+        return false;
+    }
+    match (rules::entry(&finding.rule).and_then(|entry| entry.info.probe_symptom), probe.symptom) {
+        (None, _) => true,
+        (Some(predicted), Some(shown)) => predicted == shown,
+        (Some(_), None) => finding.severity == Severity::High,
+    }
 }
 
 /// Flags the findings that are unrelated to the workload's current incidents. Without a current incident, none is

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::memory_plan::MemoryPlan;
 use crate::diagnosis::{RecoveryStep, ServerSetVerdict, ServingState};
 use crate::kubernetes::ObjectRef;
-use crate::rules::{Harm, OutageCause};
+use crate::rules::{Harm, OutageCause, ProbeSymptom};
 
 /// The runtime facts of a workload, which its Pod template does not show.
 #[derive(Debug, Default)]
@@ -80,6 +80,17 @@ pub(crate) struct Incident {
     /// The kind of harm that a finding's rule must lead to for the finding to be a possible cause of this incident.
     #[serde(skip)]
     pub(crate) harm: Option<Harm>,
+    #[serde(skip)]
+    pub(crate) failed_probe: Option<FailedProbe>,
+}
+
+/// The probe that Events blame for the end of a container.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FailedProbe {
+    /// `livenessProbe` or `startupProbe`.
+    pub(crate) field: &'static str,
+    /// `None` if no Event shows how it failed.
+    pub(crate) symptom: Option<ProbeSymptom>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -163,6 +174,7 @@ impl Incident {
             recovery: None,
             check_of_suspects: None,
             harm: None,
+            failed_probe: None,
         }
     }
 

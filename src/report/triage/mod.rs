@@ -19,7 +19,9 @@ pub(crate) use self::commands::kubectl_short_kind;
 pub(crate) use self::commands::{LocalPasswordSource, SuggestedCommandBuilder};
 pub(super) use self::growth::{find_server_memory_limit, list_servers_reporting_maxmemory};
 pub(super) use self::incident::is_outage;
-pub(crate) use self::incident::{AdoptionState, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
+pub(crate) use self::incident::{
+    AdoptionState, FailedProbe, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory,
+};
 pub(crate) use self::memory_plan::{LoweredLimit, MemoryPlan, MoreMemory};
 pub(super) use self::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, Triage, WorkloadRisk};
 

@@ -13,6 +13,7 @@ use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe};
 
 const CONNECTS_TO_OTHER_HOST: &str = "connects to another host";
+const REQUIRES_QUORUM: &str = "requires a quorum of Sentinels";
 /// The fields of Redis replies that show the state of other servers, each with its text for the finding's message.
 const REPLY_FIELDS_ABOUT_OTHER_SERVERS: [(&str, &str); 3] = [
     ("master_link_status", "requires a link to the master"),
@@ -25,8 +26,8 @@ rule! {
     ///
     /// ## What it checks
     /// The liveness probe of a server or Sentinel must ask only its own Pod. It must not connect to the master or a
-    /// Service, or demand `master_link_status` or `cluster_state`. Plimsoll reads mounted scripts, and knows Bitnami's
-    /// `ping_liveness_local_and_master.sh` by its name.
+    /// Service, or demand `master_link_status`, `cluster_state` or an OK from `SENTINEL CKQUORUM`. Plimsoll reads mounted
+    /// scripts, and knows Bitnami's `ping_liveness_local_and_master.sh` by its name.
     ///
     /// ## Why it matters
     /// A restart can't repair another server. While the master is down, the kubelet restarts every replica, although
@@ -80,8 +81,12 @@ impl SceneRule for LivenessDependsOnOthers {
                 &redis.name,
                 format!("livenessProbe {dependency}: an outage elsewhere restarts this container in every Pod"),
             );
-            let fix =
-                Fix::display("let the livenessProbe ping only its own server; ask about others in the readinessProbe");
+            // A readiness probe that demands a quorum would keep the second Pod from starting.
+            let fix = Fix::display(if dependency == REQUIRES_QUORUM {
+                "let the livenessProbe ping only its own Sentinel"
+            } else {
+                "let the livenessProbe ping only its own server; ask about others in the readinessProbe"
+            });
             findings
                 .push(Self::finding(workload, &redis.name, workload.place(liveness.at.clone()), message).with_fix(fix));
         }
@@ -95,13 +100,16 @@ fn describe_dependency_on_other_server(scene: &Scene, redis: &Container, livenes
     }
     // This early return avoids reading the script, the slowest part of the rule. A command without any of these
     // substrings queries only its own Pod.
-    let hints = ["/", "-h", "-u", "_stat"];
+    let hints = ["/", "-h", "-u", "_stat", "quorum", "QUORUM"];
     if !iter_strings_at(&liveness.declared, "/exec/command").any(|word| hints.iter().any(|hint| word.contains(hint))) {
         return None;
     }
     let script = scene.parse_probe_script(redis, liveness);
     if script.calls.iter().any(|call| call.host == HostKind::Other && script.fails_if_call_cannot_connect(call)) {
         return Some(CONNECTS_TO_OTHER_HOST);
+    }
+    if script.fails_without_quorum() {
+        return Some(REQUIRES_QUORUM);
     }
     // A probe that tests the role checks the replication link only on a replica, so it never fails on a fixed master.
     if script.contains_text_outside_echo("role")
@@ -164,6 +172,21 @@ mod tests {
             "a link to the master",
         );
         finds::<Rule>(&with_liveness_script("redis-cli cluster info | grep -q cluster_state:ok"), "the whole cluster");
+    }
+
+    #[test]
+    fn reports_a_probe_that_fails_without_a_quorum() {
+        for script in ["redis-cli -e -p 26379 sentinel ckquorum cart", "redis-cli SENTINEL CKQUORUM cart | grep -q OK"]
+        {
+            finds::<Rule>(&with_liveness_script(script), "a quorum of Sentinels");
+        }
+        for script in [
+            "redis-cli sentinel ckquorum cart",
+            "redis-cli -e sentinel ckquorum cart || true",
+            "redis-cli sentinel ckquorum cart | grep -e OK -e NOQUORUM",
+        ] {
+            passes::<Rule>(&with_liveness_script(script));
+        }
     }
 
     #[test]

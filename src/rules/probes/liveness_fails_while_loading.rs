@@ -8,7 +8,7 @@ use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault::OutageCause;
 use crate::rules::finding::{Fix, Severity};
 use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
+use crate::rules::harm::{Harm, ProbeSymptom};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
@@ -91,6 +91,7 @@ rule! {
         stage: Some(Stage::Network),
         follows_data_size: true,
         harm: Some(Harm::ProbeKill),
+        probe_symptom: Some(ProbeSymptom::Loading),
         explains: &[OutageCause::Loading],
         chart_topic: Some(ChartTopic::StartupProbe),
     }

@@ -9,7 +9,7 @@ use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::finding::{Fix, Severity};
-use crate::rules::harm::Harm;
+use crate::rules::harm::{Harm, ProbeSymptom};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
@@ -91,6 +91,7 @@ rule! {
         profiles: Profiles::all(MUTATE_OR_WARN),
         stage: Some(Stage::Probes),
         harm: Some(Harm::ProbeKill),
+        probe_symptom: Some(ProbeSymptom::TimedOut),
         same_cause: Some(SameCause::AmongItself),
         chart_topic: Some(ChartTopic::Probes),
     }

@@ -281,6 +281,25 @@ impl ProbeScript {
             && !self.contains_text_outside_echo(error_name)
     }
 
+    /// Returns true if the probe fails when `SENTINEL CKQUORUM` answers `NOQUORUM`. Without `-e` or a comparison, that
+    /// error passes.
+    pub(crate) fn fails_without_quorum(&self) -> bool {
+        self.calls.iter().any(|call| {
+            let mut statements = self.statements.iter().enumerate().skip(call.statement_index);
+            if !statements.next().is_some_and(|(_, statement)| statement_contains_text(statement, "ckquorum")) {
+                return false;
+            }
+            // A comparison with both answers accepts either.
+            let is_compared = statements.any(|(index, statement)| {
+                is_comparison_command(statement)
+                    && !is_inverted_grep(statement)
+                    && statement_contains_text(statement, "ok") != statement_contains_text(statement, "noquorum")
+                    && self.fails_if_statement_fails(index)
+            });
+            is_compared || (call.fails_on_error && self.fails_if_statement_fails(call.statement_index))
+        })
+    }
+
     /// Returns true if the probe fails when this call can't connect.
     pub(crate) fn fails_if_call_cannot_connect(&self, call: &RedisCliCall) -> bool {
         let mut later = self.statements.iter().enumerate().skip(call.statement_index);
