@@ -52,6 +52,7 @@ spec:
     not-ready-addresses-hidden: audit
     unreachable-by-clients: warn
     service-mixes-roles: warn
+    service-selects-other-pods: warn
     cluster-not-reachable-by-pod: warn
     cluster-bus-port-blocked: warn
     master-unreachable: warn

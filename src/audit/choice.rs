@@ -81,12 +81,11 @@ fn trim_object_if_relevant(kind: &Kind, mut object: Value) -> Option<Value> {
     Some(object)
 }
 
-/// Reduces a workload that is not Redis to the names that it connects to; `None` if no rule needs them.
+/// Reduces a workload that is not Redis to the names that it connects to and its labels; `None` if it has neither.
 fn summarise_if_possible_redis_client(object: &Value) -> Option<Value> {
     let NamedClient { name, client } = NamedClient::from_workload_or_stub_object(object);
     let is_job = name.kind == Kind::CRON_JOB.name;
-    (is_job || client.proxy.is_some() || !client.mentions.is_empty() || !client.config_maps.is_empty())
-        .then(|| client.to_stub_object_with_client_facts(&name))
+    (is_job || client.may_be_client() || client.pods.is_some()).then(|| client.to_stub_object_with_client_facts(&name))
 }
 
 /// Returns true if a label, a container's name or image, or a port suggests Redis, as in the webhook's match
@@ -225,6 +224,15 @@ mod tests {
         let pod = kept("redis:7", "Custom").unwrap();
         assert_eq!((&pod["kind"], &pod["status"]), (&json!("Pod"), &json!({"phase": "Running"})));
         assert!(pod["metadata"]["managedFields"].is_null());
+    }
+
+    #[test]
+    fn keeps_the_labels_of_a_workload_that_is_no_client() {
+        let spec = json!({"containers": [{"name": "web", "image": "nginx"}]});
+        let template = json!({"metadata": {"labels": {"app": "quotes"}}, "spec": spec});
+        let item = json!({"metadata": {"name": "web"}, "spec": {"template": template}});
+        let stub = parse_and_trim_if_relevant(kind("deploy"), &item.to_string()).unwrap();
+        assert!(stub["spec"].is_null() && NamedClient::from_workload_or_stub_object(&stub).client.pods.is_some());
     }
 
     #[test]

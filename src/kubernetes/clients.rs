@@ -14,6 +14,7 @@ use super::kinds::Kind;
 use super::logins::{may_contain_redis_credentials, may_get_redis_credentials_from_secret};
 use super::object::{ObjectRef, Place, Pointer};
 use super::proxy::Proxy;
+use super::selected_workloads::PodFacts;
 use crate::purpose::{ClientEvidence, Purpose, SettingNameHint};
 
 /// The name of the top-level JSON field under which a stub object stores a Redis client's `ClientFacts`. An audit keeps
@@ -102,6 +103,9 @@ pub(crate) struct ClientFacts {
     /// The Pod labels, Services and upstream hosts of the client if it is a proxy; `None` for any other client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) proxy: Option<Box<Proxy>>,
+    /// The labels and ports of the Pods, if a Service for Redis could select them by mistake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pods: Option<PodFacts>,
 }
 
 /// A workload that connects to Redis: its name, and the facts read from its configuration.
@@ -179,6 +183,18 @@ impl ClientFacts {
         object.get(SUMMARY_FIELD).is_some()
     }
 
+    /// Returns true if the workload is a proxy, names a host, or reads a ConfigMap that may name one.
+    pub(crate) fn may_be_client(&self) -> bool {
+        self.proxy.is_some() || !self.mentions.is_empty() || !self.config_maps.is_empty()
+    }
+
+    /// Returns true for a stub object that an audit keeps only for the labels of its Pods.
+    pub(crate) fn is_stub_object_of_no_client(object: &Value) -> bool {
+        object
+            .get(SUMMARY_FIELD)
+            .is_some_and(|facts| Self::deserialize(facts).is_ok_and(|facts| !facts.may_be_client()))
+    }
+
     /// Reads the client facts from the Helm values in a Flux or Argo CD object, keeping only the Redis hosts that are
     /// used as a queue or a store. The values are used because the chart may not be available.
     pub(crate) fn from_helm_release_keeping_queue_and_store_hosts(release: &Value) -> Self {
@@ -254,6 +270,9 @@ impl ClientFacts {
             return client;
         }
         client.is_idle = object["spec"]["replicas"] == 0;
+        if !client.is_idle && name.kind != Kind::CRON_JOB.name {
+            client.pods = json::at(object, template).and_then(|template| PodFacts::read(name, object, template));
+        }
         client.lacks_password =
             json::at(object, template).is_some_and(|template| !may_get_redis_credentials_from_secret(template));
         let runs_redis = array_at(pod, "/containers")

@@ -187,6 +187,10 @@ impl Kind {
     /// Service's `namespace/name` in place of a namespace.
     pub(crate) const CLIENTS: Self = Self::new("", "", "clients", KindRole::Surroundings);
 
+    /// A pseudo-kind whose list contains some of the workloads that a Service selects, each as a `LabelledWorkload`.
+    /// It is looked up like `CLIENTS`.
+    pub(crate) const SELECTED_WORKLOADS: Self = Self::new("", "", "selected workloads", KindRole::Surroundings);
+
     /// A pseudo-kind whose list contains the workloads of any kind that may run Redis. Only the file and audit doors
     /// provide it.
     pub(crate) const REDIS_CANDIDATES: Self = Self::new("", "", "Redis workloads", KindRole::Surroundings);

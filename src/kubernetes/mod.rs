@@ -35,6 +35,7 @@ mod quantity;
 mod recorder;
 mod redis_words;
 mod secret;
+mod selected_workloads;
 mod selector;
 mod snapshot;
 mod tree_size;
@@ -92,7 +93,8 @@ pub(crate) use self::redis_words::{
     may_be_exposed_outside_cluster,
 };
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};
-pub(crate) use self::selector::{SelectorOperator, selector_matches_labels, service_selects_labels};
+pub(crate) use self::selected_workloads::{LabelledWorkload, WorkloadsByLabel};
+pub(crate) use self::selector::{SelectorOperator, hash_each_label, selector_matches_labels, service_selects_labels};
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;
 pub(crate) use self::webhook_token::{WEBHOOK_TOKEN_DIGITS, hide_webhook_tokens, is_webhook_token};

@@ -1,5 +1,7 @@
 //! Evaluates label selectors as the API server does.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -59,6 +61,13 @@ pub(crate) fn service_selects_labels(service: &Value, labels: Option<&Map<String
     let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
     let (Some(selector), Some(labels)) = (selector, labels) else { return false };
     !selector.is_empty() && selector.iter().all(|(key, value)| json::get(labels, key) == Some(value))
+}
+
+/// Returns a hash of each key-value pair in the label map at a JSON pointer.
+pub(crate) fn hash_each_label(object: &Value, json_pointer: &str) -> Box<[u64]> {
+    let labels = json::at(object, json_pointer).and_then(Value::as_object).into_iter().flatten();
+    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+    labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
-use super::document::{ManifestDocument, hash_each_label};
-use crate::kubernetes::{NamedClient, service_selects_labels};
+use super::document::ManifestDocument;
+use crate::kubernetes::{NamedClient, hash_each_label, service_selects_labels};
 
 pub(super) fn read_as_redis_client_with_services_if_proxy<'a>(
     workload: &ManifestDocument,

@@ -2,7 +2,6 @@
 //! most objects in a folder matter only if a workload refers to them.
 
 use std::borrow::Cow;
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, OnceLock};
 
@@ -10,7 +9,7 @@ use serde_json::{Map, Value};
 
 use super::read_bounded::{read_byte_range, read_file_unless_too_large};
 use crate::kubernetes::managers::parse_json_with_managers;
-use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef, json};
+use crate::kubernetes::{ClientFacts, Kind, NamedClient, ObjectRef};
 use crate::patch::plan;
 use crate::yaml::{Diagnostic, DocumentRange, ItemRange, Path, Position, Span, decode_file, parse_document};
 
@@ -250,13 +249,6 @@ impl ManifestDocument {
         let start = Position { line: self.line, column: 1, byte: self.part.start };
         Diagnostic { message, ..Diagnostic::default() }.with_location(&self.file, Span::empty_at(start))
     }
-}
-
-/// Returns a hash of each key-value pair in the label map at a JSON pointer.
-pub(super) fn hash_each_label(object: &Value, json_pointer: &str) -> Box<[u64]> {
-    let labels = json::at(object, json_pointer).and_then(Value::as_object).into_iter().flatten();
-    let hasher = BuildHasherDefault::<DefaultHasher>::default();
-    labels.map(|(key, value)| hasher.hash_one((key, value.as_str()))).collect()
 }
 
 /// Replaces an `apiVersion` that is no longer served with its successor.

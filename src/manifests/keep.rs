@@ -5,10 +5,10 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 
-use super::document::{ManifestDocument, hash_each_label};
+use super::document::ManifestDocument;
 use super::read_result::ObjectRetention;
 use super::render::is_gitops_release_source_or_deployer_kind;
-use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, json, text_at};
+use crate::kubernetes::{Kind, KindRole, ObjectRef, Snapshot, hash_each_label, json, text_at};
 use crate::policy;
 use crate::workload::Reading;
 

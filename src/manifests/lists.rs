@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::document::ManifestDocument;
-use crate::kubernetes::{Kind, Lookup, Seen, text_at};
+use crate::kubernetes::{ClientFacts, Kind, Lookup, Seen, text_at};
 
 /// The objects of one Kubernetes kind, grouped by namespace.
 pub(super) struct ObjectsByNamespace {
@@ -63,6 +63,7 @@ impl ObjectsByNamespace {
             }
         }
         if *self.kind == Kind::REDIS_CANDIDATES {
+            objects.retain(|object| !ClientFacts::is_stub_object_of_no_client(object));
             // The Redis candidates are sorted because rules search them by name.
             objects.sort_by(|first, second| text_at(first, "/metadata/name").cmp(text_at(second, "/metadata/name")));
         }

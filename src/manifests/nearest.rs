@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::document::{ManifestDocument, hash_each_label};
+use super::document::ManifestDocument;
 use super::set::{ManifestSet, parent_folder_of_path};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, text_at};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, hash_each_label, text_at};
 
 /// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
 /// file.

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
-use super::document::{DocumentSource, ListItem, ManifestDocument, hash_each_label, upgrade_removed_api_version};
+use super::document::{DocumentSource, ListItem, ManifestDocument, upgrade_removed_api_version};
 use super::large_lists::find_list_item_ranges_if_document_is_large;
 use super::parallel::map_in_parallel_batches;
 use super::read_result::{FILES_AT_ONCE, Manifests, ObjectNote, ObjectRetention, RetentionChooser};
@@ -13,7 +13,9 @@ use super::signs;
 use super::slips::{LocatedTypo, UnlocatedTypos, report_objects_without_separator};
 use super::typos::{self, TypoEffect};
 use super::unjudged::{UnjudgedObject, UnjudgedReason};
-use crate::kubernetes::{ClientFacts, Kind, ObjectRef, has_redis_keyword, has_redis_or_dragonfly_keyword, json};
+use crate::kubernetes::{
+    ClientFacts, Kind, ObjectRef, has_redis_keyword, has_redis_or_dragonfly_keyword, hash_each_label, json,
+};
 use crate::yaml::{
     self, Diagnostic, DocumentRange, Position, ScannedList, Span, find_namespace_in_helm_release_header,
     parse_document, split_documents, try_parse_only_identity_and_container_fields,

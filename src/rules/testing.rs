@@ -16,8 +16,8 @@ use super::rule::{Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
 use super::violation::Finding;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, index_clients_by_service,
-    scalar_to_string,
+    Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, WorkloadsByLabel,
+    index_clients_by_service, scalar_to_string,
 };
 use crate::workload::{Answers, Fields, LiveServer, Surroundings, Workload};
 use crate::{operators, patch};
@@ -47,11 +47,17 @@ impl Fixture {
         let running = objects
             .iter()
             .filter(|object| Kind::of(&ObjectRef::of(object)).is_some_and(Kind::has_pod_template_or_is_cron_job));
-        for (key, clients) in index_clients_by_service(
-            running.map(|object| NamedClient::from_workload_or_stub_object(object)),
-            &inventory,
-        ) {
+        let mut named: Vec<NamedClient> =
+            running.map(|object| NamedClient::from_workload_or_stub_object(object)).collect();
+        let mut by_label = WorkloadsByLabel::default();
+        for workload in &mut named {
+            by_label.take_pods_of(workload);
+        }
+        for (key, clients) in index_clients_by_service(named.into_iter(), &inventory) {
             inventory.insert(Lookup::All(&Kind::CLIENTS, key), Seen::Found(clients));
+        }
+        for (key, selected) in by_label.index_by_service(objects.iter().filter(|it| it["kind"] == "Service").cloned()) {
+            inventory.insert(Lookup::All(&Kind::SELECTED_WORKLOADS, key), Seen::Found(selected));
         }
         Self { objects, live_servers: live, inventory }
     }

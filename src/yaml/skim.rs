@@ -24,6 +24,7 @@ enum KeptFields {
     Metadata,
     /// The `spec` of the object, its Pod template, or the `spec` of that template.
     Spec,
+    PodMetadata,
     Container,
     All,
     Nothing,
@@ -34,21 +35,24 @@ impl KeptFields {
         match (self, key) {
             (Self::Root, "metadata") => Self::Metadata,
             (Self::Root | Self::Spec, "spec") | (Self::Spec, "template") => Self::Spec,
+            (Self::Spec, "metadata") => Self::PodMetadata,
             (Self::Spec, "containers" | "initContainers") => Self::Container,
             (Self::All, _)
             | (Self::Root, "apiVersion" | "kind")
             | (Self::Metadata, "name" | "generateName" | "namespace")
-            | (Self::Spec, "selector" | "clusterIP" | "volumes")
-            | (Self::Container, "name" | "image" | "command" | "args" | "env" | "envFrom" | "restartPolicy") => {
-                Self::All
-            }
+            | (Self::Spec, "selector" | "clusterIP" | "volumes" | "replicas")
+            | (Self::PodMetadata, "labels")
+            | (
+                Self::Container,
+                "name" | "image" | "command" | "args" | "env" | "envFrom" | "ports" | "restartPolicy",
+            ) => Self::All,
             _ => Self::Nothing,
         }
     }
 }
 
-/// Returns an object with only its kind, name, selector, cluster IP and volumes, and the images, commands and variables
-/// of its containers. Returns `None` if the text needs the full parser.
+/// Returns an object with only its kind, name, selector, cluster IP, replicas, Pod labels and volumes, and the images,
+/// commands, variables and ports of its containers. Returns `None` if the text needs the full parser.
 pub(crate) fn try_parse_only_identity_and_container_fields(text: &str) -> Option<Value> {
     let mut options = Options::default();
     options.emit_comments = false;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::kubernetes::{ClientIndex, Kind, KindRole, Lookup, ObjectRef, json};
-use crate::manifests::UnseenClusterObjects;
+use crate::manifests::{ManifestSet, UnseenClusterObjects};
 
 /// The hash of an input on which a workload's findings depend: a look-up, or whether a kind is readable. A hash
 /// collision causes a needless evaluation, never a missed one.
@@ -20,6 +20,7 @@ pub(super) struct PreviousClusterState {
     objects: HashMap<ObjectRef, Arc<Value>>,
     unseen: BTreeMap<&'static Kind, String>,
     clients: ClientIndex,
+    selected: ClientIndex,
 }
 
 /// The differences in the cluster between two audit passes.
@@ -69,12 +70,17 @@ impl PreviousClusterState {
         changes
     }
 
-    /// Stores the current index of Redis clients, and adds to `changes` each Service whose clients have changed.
-    pub(super) fn replace_clients_and_diff(&mut self, clients: &ClientIndex, changes: &mut ClusterChanges) {
-        for key in clients.keys().chain(self.clients.keys()).filter(|key| clients.get(*key) != self.clients.get(*key)) {
-            changes.changed_dependencies.insert(hash_dependency(&Lookup::All(&Kind::CLIENTS, key.clone())));
+    /// Stores the current clients and selected workloads, and adds to `changes` each Service for which they have changed.
+    pub(super) fn replace_clients_and_diff(&mut self, cluster: &ManifestSet, changes: &mut ClusterChanges) {
+        for (kind, before, now) in [
+            (&Kind::CLIENTS, &mut self.clients, cluster.redis_clients_by_service()),
+            (&Kind::SELECTED_WORKLOADS, &mut self.selected, cluster.selected_workloads_by_service()),
+        ] {
+            for key in now.keys().chain(before.keys()).filter(|key| now.get(*key) != before.get(*key)) {
+                changes.changed_dependencies.insert(hash_dependency(&Lookup::All(kind, key.clone())));
+            }
+            before.clone_from(now);
         }
-        self.clients.clone_from(clients);
     }
 }
 

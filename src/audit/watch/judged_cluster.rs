@@ -74,7 +74,7 @@ impl ClusterFindingsCache {
         let count = objects.len();
         let input =
             AuditPassInput { candidates, cluster: ManifestSet::from_cluster_objects(objects, count, unseen), policies };
-        self.previous_state.replace_clients_and_diff(input.cluster.redis_clients_by_service(), &mut changes);
+        self.previous_state.replace_clients_and_diff(&input.cluster, &mut changes);
         self.workloads
             .retain(|name, cached| input.candidates.contains_key(name) && !cached.is_stale(&changes, policies.now));
         self.live.retain(|name, _| input.candidates.contains_key(name));

@@ -5,10 +5,18 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{DocumentId, ManifestSet};
-use crate::kubernetes::{ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, index_clients_by_service};
+use crate::kubernetes::{
+    ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, WorkloadsByLabel, index_clients_by_service,
+};
 use crate::manifests::clients::read_as_redis_client_with_services_if_proxy;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::lists::ObjectsByNamespace;
+
+/// The workloads that connect to each Service, and those that it selects. One pass over the workloads finds both.
+pub(super) struct WorkloadsByService {
+    clients: ClientIndex,
+    selected: ClientIndex,
+}
 
 /// Answers look-ups without regard to the requesting workload's file: if several objects share a name, the first is
 /// returned.
@@ -43,11 +51,13 @@ impl ManifestSet {
 
     /// Returns all objects of `kind` in the namespace of `lookup`.
     pub(in crate::manifests) fn look_up_list(&self, kind: &'static Kind, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        if *kind == Kind::CLIENTS {
-            return self
-                .redis_clients_by_service()
-                .get(lookup.namespace())
-                .map_or(Seen::Absent, |clients| Seen::Found(clients));
+        if *kind == Kind::CLIENTS || *kind == Kind::SELECTED_WORKLOADS {
+            let index = if *kind == Kind::CLIENTS {
+                self.redis_clients_by_service()
+            } else {
+                self.selected_workloads_by_service()
+            };
+            return index.get(lookup.namespace()).map_or(Seen::Absent, |workloads| Seen::Found(workloads));
         }
         if self.unseen.as_ref().is_some_and(|unseen| unseen.reason_lookup_is_unknown(lookup).is_some()) {
             return self.result_for_missing_object(lookup); // An incomplete list counts as unknown.
@@ -59,18 +69,28 @@ impl ManifestSet {
 
     /// Returns the index of the Redis clients of all Services. The index is built on first use.
     pub(crate) fn redis_clients_by_service(&self) -> &ClientIndex {
-        self.clients.get_or_init(|| {
-            let documents = self.documents.iter();
-            let running = documents
-                .filter(|document| Kind::of(&document.name).is_some_and(Kind::has_pod_template_or_is_cron_job));
-            let listed = running.filter(|document| self.is_not_superseded_by_duplicate(document));
-            index_clients_by_service(
-                listed.map(|document| {
-                    read_as_redis_client_with_services_if_proxy(document, self.documents_of_kind("Service"))
-                }),
-                self,
-            )
-        })
+        &self.by_service.get_or_init(|| self.index_workloads_by_service()).clients
+    }
+
+    pub(crate) fn selected_workloads_by_service(&self) -> &ClientIndex {
+        &self.by_service.get_or_init(|| self.index_workloads_by_service()).selected
+    }
+
+    fn index_workloads_by_service(&self) -> WorkloadsByService {
+        let documents = self.documents.iter();
+        let running =
+            documents.filter(|document| Kind::of(&document.name).is_some_and(Kind::has_pod_template_or_is_cron_job));
+        let mut by_label = WorkloadsByLabel::default();
+        let named = running.filter(|document| self.is_not_superseded_by_duplicate(document)).map(|document| {
+            let mut named = read_as_redis_client_with_services_if_proxy(document, self.documents_of_kind("Service"));
+            by_label.take_pods_of(&mut named);
+            named
+        });
+        let clients = index_clients_by_service(named, self);
+        let services =
+            self.services_that_may_select_redis().filter(|service| by_label.has_namespace(&service.name.namespace));
+        let selected = by_label.index_by_service(services.map(ManifestDocument::load_object_without_caching));
+        WorkloadsByService { clients, selected }
     }
 
     fn index_kind_by_namespace(&self, kind: &'static Kind) -> ObjectsByNamespace {

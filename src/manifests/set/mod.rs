@@ -12,6 +12,7 @@ use serde_json::Value;
 
 pub(super) use self::duplicates::parent_folder_of_path;
 use self::duplicates::warn_about_duplicates_within_folder;
+use self::inventory::WorkloadsByService;
 use super::assumption::RenderAssumption;
 use super::definitions::drop_crd_schemas;
 use super::document::ManifestDocument;
@@ -24,7 +25,7 @@ use super::relevance::split_notes_by_relevance;
 use super::render::RenderingOrigin;
 use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;
-use crate::kubernetes::{ClientIndex, Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef};
 use crate::policy::Labels;
 use crate::workload::RenderingFacts;
 use crate::yaml::{self, Diagnostic};
@@ -73,7 +74,7 @@ pub(crate) struct ManifestSet {
     unseen: Option<UnseenClusterObjects>,
     /// The objects of each kind, grouped by namespace when a look-up first lists that kind.
     lists: HashMap<&'static Kind, OnceLock<ObjectsByNamespace>>,
-    clients: OnceLock<ClientIndex>,
+    by_service: OnceLock<WorkloadsByService>,
     /// The indices of the Services that may select a Redis, by namespace.
     redis_service_indices: OnceLock<HashMap<String, Vec<usize>>>,
     /// The inputs of a rendering; `None` for plain manifests.
@@ -154,7 +155,7 @@ impl ManifestSet {
             namesakes,
             by_kind,
             unseen: None,
-            clients: OnceLock::new(),
+            by_service: OnceLock::new(),
             redis_service_indices: OnceLock::new(),
             lists,
             origin: None,

@@ -11,6 +11,7 @@ mod mesh_breaks_sentinel;
 mod network_policy_missing;
 mod not_ready_addresses_hidden;
 mod service_mixes_roles;
+mod service_selects_other_pods;
 mod tls_off;
 mod unreachable_by_clients;
 
@@ -24,6 +25,7 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::for_scene_rule::<not_ready_addresses_hidden::NotReadyAddressesHidden>(),
     Entry::for_scene_rule::<unreachable_by_clients::UnreachableByClients>(),
     Entry::for_scene_rule::<service_mixes_roles::ServiceMixesRoles>(),
+    Entry::for_scene_rule::<service_selects_other_pods::ServiceSelectsOtherPods>(),
     Entry::for_scene_rule::<cluster_not_reachable_by_pod::ClusterNotReachableByPod>(),
     Entry::for_scene_rule::<cluster_bus_port_blocked::ClusterBusPortBlocked>(),
     Entry::for_scene_rule::<master_unreachable::MasterUnreachable>(),

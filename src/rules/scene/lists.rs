@@ -34,7 +34,7 @@ pub(crate) struct Scene<'a> {
     writes: Option<Writes>,
     /// The memory limit in bytes for a new server that specifies no memory.
     default_memory: Option<u64>,
-    image_aliases: Option<&'a dyn ImageAliases>,
+    pub(super) image_aliases: Option<&'a dyn ImageAliases>,
     may_go_back: bool,
     pub(super) purpose: Option<KnownPurpose>,
     /// The model of a deleted workload that last ran on the same data.

@@ -48,6 +48,7 @@ mod restart;
 mod routes;
 mod script_text;
 mod scripts;
+mod selected_workloads;
 mod sentinels;
 mod service_names;
 mod services;

@@ -14,4 +14,5 @@ mod recorded;
 mod releases;
 mod replication;
 mod security;
+mod services;
 mod well_run;
