@@ -128,7 +128,8 @@ fn diagnose_service_reaching_replica_or_no_master(
         .and_then(Value::as_str)
         .is_some_and(|pod_name| master.declared_setup.is_dns_name_of_own_pod_or_service(pod_name));
     let is_meant_for_set = !others.is_empty() || is_pinned || find_master_role_label(service, master).is_some();
-    let misses_master = !service.selects_pod_labels(&pod.labels) && set.servers.len() > 1 && is_meant_for_set;
+    let misses_master = !service.selects_pod_labels(&pod.labels)
+        && ((set.servers.len() > 1 && is_meant_for_set) || is_write_service_only_for_set(set, service, writer, master));
 
     let effect = if !replicas.is_empty() {
         format!("leads to {}, where writes get READONLY", format_instance_names(&replicas))
@@ -164,6 +165,26 @@ fn diagnose_service_reaching_replica_or_no_master(
         _ => plan_routing_service_to_master(service, master, pod, &others),
     };
     Some(Diagnosis::outage(OutageCause::ServiceMissesMaster, message).with_recovery_step(cure))
+}
+
+/// Returns true if clients need a Service whose selector waits for a label that only a Pod of this set could get.
+fn is_write_service_only_for_set(
+    set: &ServerSet,
+    service: &RedisService,
+    writer: Option<&WritingClient>,
+    master: &RedisInstance,
+) -> bool {
+    let Some(rivals) = &service.rival_workloads else { return false };
+    let setup = &master.declared_setup;
+    let is_needed = writer.is_some()
+        || has_role_as_name_suffix_or_selector_value(service, &WRITE_ROLE_NAMES)
+        || !setup.services.iter().any(|other| routes_to_server(other, master));
+    // `--live-address` may name only some of the Pods.
+    let are_pods_known =
+        set.servers.iter().all(|server| server.pod.is_some()) && (set.servers.len() > 1 || setup.replicas <= Some(1));
+    is_needed
+        && are_pods_known
+        && rivals.iter().all(|rival| set.servers_and_sentinels().any(|member| member.declared_setup.object == *rival))
 }
 
 /// Diagnoses a `NetworkPolicy` that admits no client. The network plugin may not enforce it, so it counts as an outage

@@ -4,7 +4,8 @@ use serde_json::{Map, Value};
 
 use super::named_hosts::list_hosts_in_scripts_and_settings;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key, text_at,
+    Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key,
+    service_selects_labels, text_at,
 };
 use crate::rules::Scene;
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
@@ -53,6 +54,9 @@ pub(super) struct RedisService {
     pub(super) has_plain_client: bool,
     pub(super) has_sentinel_client: bool,
     pub(super) writers: Vec<WritingClient>,
+    /// The other workloads that may have the selected Pods, if the selector fits this workload except for labels that a
+    /// controller sets; `None` for any other selector.
+    pub(super) rival_workloads: Option<Vec<ObjectRef>>,
 }
 
 /// An application without Sentinel support that may write to Redis, with one address that it uses under a Service.
@@ -180,6 +184,8 @@ impl DeclaredSetup {
 impl RedisService {
     fn from_service(scene: &Scene, service: &Value, selector: &Map<String, Value>) -> Self {
         let clients = scene.list_connections_to_service(text_at(service, "/metadata/name"));
+        let awaits_label =
+            !service_selects_labels(service, scene.pod_labels()) && scene.is_service_meant_for_some_own_pods(service);
         Self {
             object: ObjectRef::of(service),
             selector: selector.clone(),
@@ -194,6 +200,7 @@ impl RedisService {
                 .any(|connection| !connection.mentions.is_empty() && !connection.from.client.knows_sentinel),
             has_sentinel_client: clients.iter().any(|connection| connection.from.client.knows_sentinel),
             writers: WritingClient::list_for_service(scene, service),
+            rival_workloads: awaits_label.then(|| scene.list_other_workloads_service_may_select(service)),
         }
     }
 

@@ -170,6 +170,7 @@ fn behind_role_label(mut old: RedisInstance, mut new: RedisInstance) -> Vec<Redi
         has_plain_client: false,
         has_sentinel_client: true,
         writers: Vec::new(),
+        rival_workloads: None,
     });
     for (member, name, role) in [(&mut old, "cart-0", "master"), (&mut new, "cart-1", "slave")] {
         let object = ObjectRef::new("v1", "Pod", "shop", name);

@@ -295,7 +295,7 @@ impl<'a> Scene<'a> {
 
     /// Returns false for this workload itself, for a controller's Pods and ReplicaSets, for an object that is being
     /// deleted, and for an object with the same name in another environment's folder.
-    fn is_other_top_level_workload(&self, other: &Value) -> bool {
+    pub(super) fn is_other_top_level_workload(&self, other: &Value) -> bool {
         let name = ObjectRef::of(other);
         let is_child = matches!(name.kind.as_str(), "Pod" | "ReplicaSet") && find_controller_owner(other).is_some();
         name != self.workload().object

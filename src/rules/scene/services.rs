@@ -12,7 +12,7 @@ use crate::rules::door::Door;
 
 /// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
 /// `POD_INDEX`.
-const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+pub(super) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 impl<'a> Scene<'a> {

@@ -6,6 +6,7 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::service_names::strip_product_and_role_suffixes;
+use super::services::POD_NAME;
 use crate::kubernetes::{Kind, ObjectRef, array_at, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::door::Door;
@@ -47,6 +48,38 @@ impl<'a> Scene<'a> {
         None
     }
 
+    /// Returns true if a selector fits these Pods except for labels that only a controller sets, such as a role.
+    pub(crate) fn is_service_meant_for_some_own_pods(&self, service: &Value) -> bool {
+        // A narrowed audit lacks the other StatefulSets, so the Service's name must show that it belongs here.
+        let own = self.workload().object.name.as_str();
+        let [stem, own_stem] = [text_at(service, "/metadata/name"), own].map(strip_product_and_role_suffixes);
+        let is_named_alike = stem.starts_with(own_stem) || own_stem.starts_with(stem);
+        self.shares_label_with_selector(service)
+            && find_selector_label_missing_from_pods(service, self.object()).is_none()
+            && find_selected_stateful_set(service).is_none_or(|set| set == own || is_named_alike)
+    }
+
+    /// Lists the other workloads whose running Pods a Service may select.
+    pub(crate) fn list_other_workloads_service_may_select(&self, service: &Value) -> Vec<ObjectRef> {
+        let mut names: Vec<ObjectRef> =
+            self.list_other_selected_workloads(service).into_iter().map(|other| other.name).collect();
+        let set = find_selected_stateful_set(service);
+        for other in self.redis_candidates_in_namespace() {
+            if find_selector_label_missing_from_pods(service, other).is_none()
+                && set.is_none_or(|set| set == text_at(other, "/metadata/name"))
+                && self.is_other_top_level_workload(other)
+            {
+                names.push(ObjectRef::of(other));
+            }
+        }
+        names
+    }
+
+    fn shares_label_with_selector(&self, service: &Value) -> bool {
+        let mut selector = service["spec"]["selector"].as_object().into_iter().flatten();
+        selector.any(|(key, value)| self.pod_labels().and_then(|labels| labels.get(key)) == Some(value))
+    }
+
     /// Returns true if a Service may select any workload of the namespace, such as a proxy.
     fn service_may_select_any_workload(&self, service: &Value) -> bool {
         let mut workloads = Kind::workloads().flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
@@ -56,10 +89,7 @@ impl<'a> Scene<'a> {
     fn is_service_intended_for_workload(&self, service: &Value) -> bool {
         let name = text_at(service, "/metadata/name");
         let own = self.workload().object.name.as_str();
-        let shares_label = || {
-            let mut selector = service["spec"]["selector"].as_object().into_iter().flatten();
-            selector.any(|(key, value)| self.pod_labels().and_then(|labels| labels.get(key)) == Some(value))
-        };
+        let shares_label = || self.shares_label_with_selector(service);
         let is_related = if self.selecting_services().is_empty() {
             strip_product_and_role_suffixes(name) == strip_product_and_role_suffixes(own)
                 || (self.redis_candidates_in_namespace().len() == 1 && shares_label())
@@ -75,6 +105,12 @@ impl<'a> Scene<'a> {
             && array_at(service, "/metadata/ownerReferences").is_empty()
             && self.redis_ports().iter().any(|port| self.service_forwards_to_port(service, *port))
     }
+}
+
+/// Returns `cart` for a Service that selects the Pod `cart-0` by its name.
+fn find_selected_stateful_set(service: &Value) -> Option<&str> {
+    let (set, ordinal) = service["spec"]["selector"][POD_NAME].as_str()?.rsplit_once('-')?;
+    ordinal.parse::<u32>().is_ok().then_some(set)
 }
 
 /// Returns the key of a label in a Service's selector that a workload's Pods will never have.

@@ -15,6 +15,11 @@ fn first_suggested_step_resolves_each_service_routing_outage() {
     run_all(&[behind_headless_service, beside_sentinels]);
 }
 
+#[test]
+fn a_service_for_writes_that_selects_no_pod_is_an_outage() {
+    run_all(&[without_selected_pod]);
+}
+
 fn start_servers(program: &Path) -> [Redis; 3] {
     let master = Redis::start(program, &format!("{CONF}\n{POD_ADDRESSES}"));
     seed(&master, &[]);
@@ -104,4 +109,23 @@ fn beside_sentinels(program: &Path) {
     assert!(sentinel.cli(&["sentinel", "get-master-addr-by-name", "main"]).contains(&port.to_string()));
     write(&servers[0]).unwrap();
     restart_and_count(&mut servers, &[]);
+}
+
+fn without_selected_pod(program: &Path) {
+    const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+    let servers = start_servers(program);
+    let stage_with = |key: &str, value: &str, others: &[Value]| {
+        let mut for_writes = service("10.96.0.9", &servers);
+        for_writes["metadata"]["name"] = json!("cart-master");
+        for_writes["spec"]["selector"][key] = json!(value);
+        Loopback::of_pods(replicated(3), &servers, &[], &[others, &[for_writes]].concat())
+    };
+    for (key, value) in [(POD_NAME, "to-be-set"), (POD_NAME, "cart-node-0"), ("is-master", "true")] {
+        await_outage(&stage_with(key, value, &[]), "Service cart-master selects no Pod");
+    }
+    // These selectors may be meant for the Pods of another workload.
+    stage_with("part", "proxy", &[]).serves();
+    let mut proxy = application("");
+    proxy["spec"]["template"]["metadata"] = json!({"labels": {"app": "cart", "role": "front"}});
+    stage_with("role", "front", &[proxy]).serves();
 }
