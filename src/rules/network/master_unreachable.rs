@@ -24,6 +24,7 @@ rule! {
     ///   the policy's own namespace.
     /// - If NetworkPolicies open the master's port to some Pods, they must open it to this one.
     /// - The master must listen on the port that is named.
+    /// - In a cluster, the Service in the master's name must exist. Files don't show that it is missing.
     ///
     /// There is a medium finding if the master's address names one namespace, but its Service is in another. This
     /// happens when a namespace is renamed.
@@ -121,6 +122,11 @@ fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container
         ConnectionBlocker::ClosedPort { port, open } => (
             format!("it calls port {port}, but the master listens on {open}"),
             format!("name port {open} for the master"),
+            link.at.clone(),
+        ),
+        ConnectionBlocker::MissingService => (
+            "no Service has the name by which it looks for its master".to_owned(),
+            "name the master's Service, or create a Service of that name".to_owned(),
             link.at.clone(),
         ),
         ConnectionBlocker::OtherNamespace => {

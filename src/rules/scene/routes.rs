@@ -10,7 +10,9 @@ use super::lists::Scene;
 use super::network_policies::TrafficDirection;
 use super::probes::HostKind;
 use super::scripts::CommandScope;
-use crate::kubernetes::{Seen, array_at, json, service_selects_labels, string_in_map, text_at};
+use crate::kubernetes::{
+    ObjectRef, Seen, array_at, is_dns_label, json, service_selects_labels, string_in_map, text_at,
+};
 use crate::redis::has_placeholder;
 use crate::workload::Topology;
 
@@ -40,6 +42,8 @@ pub(crate) enum ConnectionBlocker<'a> {
     /// The host name refers to a Service in another namespace, but the Service exists only in the workload's own
     /// namespace.
     OtherNamespace,
+    /// The cluster lacks the Service that the host name needs.
+    MissingService,
 }
 
 impl<'a> Scene<'a> {
@@ -48,6 +52,9 @@ impl<'a> Scene<'a> {
         let name = self.read_master_host_name(link);
         if name.as_deref().is_some_and(|name| self.host_has_wrong_namespace(name)) {
             return Some(ConnectionBlocker::OtherNamespace);
+        }
+        if name.as_deref().is_some_and(|name| self.is_service_of_host_missing(name)) {
+            return Some(ConnectionBlocker::MissingService);
         }
         let master = self.find_master_workload(link);
         let is_own = matches!(master, Some(MasterWorkload::Own));
@@ -171,6 +178,39 @@ impl<'a> Scene<'a> {
         let is_of_redis =
             service_selects_labels(namesake, self.pod_labels()) || self.find_master_workload_at_host(service).is_some();
         is_of_redis && self.inventory().service(namespace, service) == Seen::Absent
+    }
+
+    /// Returns true if a host has the form of a Service's name, or of a Pod's under it, and a cluster lacks that Service.
+    fn is_service_of_host_missing(&self, host: &str) -> bool {
+        if !self.has_complete_inventory() {
+            return false;
+        }
+        let own = self.workload().object.namespace.as_str();
+        let labels: Vec<&str> = host.trim_end_matches('.').trim_end_matches(".cluster.local").split('.').collect();
+        let is_pod = |label: &str| label.rsplit_once('-').is_some_and(|(_, ordinal)| ordinal.parse::<u32>().is_ok());
+        let (service, namespace) = match labels[..] {
+            [service, namespace, "svc"] | [_, service, namespace, "svc"] => (service, namespace),
+            [service, namespace] | [_, service, namespace] if namespace == own => (service, own),
+            [service] if !is_pod(service) => (service, own),
+            // This may also be a Service of another namespace.
+            [pod, service] if is_pod(pod) && self.inventory().service(service, pod).found().is_none() => (service, own),
+            _ => return false,
+        };
+        let pod = self.pod_spec();
+        let may_resolve_otherwise = pod["hostNetwork"] == true
+            || !array_at(pod, "/dnsConfig/searches").is_empty()
+            || text_at(pod, "/hostname") == host
+            || self.find_service_mesh().is_some();
+        // A dump may lack a whole namespace.
+        let is_namespace_read = namespace == own
+            || self.inventory().object(&ObjectRef::new("v1", "Namespace", "", namespace)).found().is_some();
+        labels.iter().all(|label| is_dns_label(label))
+            && self.host_needs_cluster_dns(host)
+            && !may_resolve_otherwise
+            && is_namespace_read
+            // A separate rule reports a missing governing Service.
+            && (namespace != own || service != text_at(self.object(), "/spec/serviceName"))
+            && self.inventory().service(namespace, service) == Seen::Absent
     }
 
     fn host_needs_cluster_dns(&self, host: &str) -> bool {

@@ -12,6 +12,7 @@ use crate::support::command::{Answer, conforms, root};
 use crate::support::control_plane::{ControlPlane, PATIENCE, shared, wait_until};
 use crate::support::left_out::is_test_all;
 use crate::support::releases::{self, corpus_releases, own_releases};
+use crate::support::statefulset::headless_service;
 
 /// Kinds of other people's that the control plane does not serve.
 const NOT_SERVED: [&str; 2] = ["ServiceMonitor", "PrometheusRule"];
@@ -52,6 +53,10 @@ fn judge(cluster: &ControlPlane, arguments: &[&str]) -> Answer {
 fn differences(cluster: &ControlPlane, release: &releases::Release, excused: &[&str]) -> Option<String> {
     let mut objects = without_namespace(&fs::read_to_string(root().join(&release.path)).unwrap());
     objects.retain(|object| !NOT_SERVED.contains(&object["kind"].as_str().unwrap()));
+    // Only a cluster shows that the Service of these Sentinels' master is missing: it belongs to another release.
+    if release.name == "sentinel-script" {
+        objects.push(headless_service("prices"));
+    }
     // Once another test has installed the owner's kind, the garbage collector would delete a child whose owner is missing.
     for version in objects.iter_mut().filter_map(|it| it.pointer_mut("/metadata/ownerReferences/0/apiVersion")) {
         *version = json!(format!("{}notserved", version.as_str().unwrap()));
