@@ -13,7 +13,8 @@ use super::pairing::{
 };
 use super::saved::{SavedFinding, SavedReport};
 use super::worse::{is_about_running_server, list_findings_with_deviation_from_allowed};
-use crate::rules::Severity;
+use crate::rules::{self, Severity};
+use crate::workload::FactName;
 
 /// The change of a finding from an earlier report to a later report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -172,6 +173,8 @@ struct LaterReportIndex<'a> {
     suppressed: HashSet<FindingMatchKey<'a>>,
     /// The workloads that have an unknown fact in the later report which was known in the earlier report.
     unseen: HashSet<WorkloadAndFile<'a>>,
+    /// Those of `unseen` whose new unknown fact is a container's role, or its requests and limits.
+    with_unseen_resources: HashSet<WorkloadAndFile<'a>>,
     /// The workloads whose running servers were queried.
     queried: HashSet<WorkloadAndFile<'a>>,
 }
@@ -189,6 +192,11 @@ impl<'a> LaterReportIndex<'a> {
         }
         let unknown = new.findings.iter().filter(|finding| finding.is_unknown());
         let unseen = unknown.filter(|finding| !unknown_before.contains(&build_later_match_key(finding, &gained)));
+        let hides_resources = |finding: &&SavedFinding| {
+            [FactName::Role, FactName::Memory]
+                .iter()
+                .any(|fact| finding.subject.rsplit('/').next() == Some(fact.field()))
+        };
         let suppressed = new.findings.iter().filter(|finding| !finding.counts());
         let asked = new.workloads.iter().filter(|saved| saved.asked);
         Self {
@@ -198,6 +206,12 @@ impl<'a> LaterReportIndex<'a> {
                 count_occurrences(list_workloads(new).map(identify)),
             ],
             suppressed: suppressed.map(|finding| build_later_match_key(finding, &gained)).collect(),
+            with_unseen_resources: unseen
+                .clone()
+                .filter(hides_resources)
+                .map(workload_and_file_of)
+                .map(identify)
+                .collect(),
             unseen: unseen.map(workload_and_file_of).map(identify).collect(),
             queried: asked.map(|saved| (&saved.object, saved.file.as_deref())).map(identify).collect(),
             gained,
@@ -217,12 +231,14 @@ impl<'a> LaterReportIndex<'a> {
     fn classify_disappeared_finding(&self, finding: &'a SavedFinding) -> DiffStatus {
         let Some(later_workload) = self.find_workload_in_later_report(finding) else { return DiffStatus::Gone };
         let [before, after] = &self.workload_counts;
+        let reads_only_resources = rules::entry(&finding.rule).is_some_and(|entry| entry.info.reads_only_resources);
+        let unseen = if reads_only_resources { &self.with_unseen_resources } else { &self.unseen };
         if self.suppressed.contains(&build_match_key(finding, later_workload)) {
             DiffStatus::Suppressed
         } else if !finding.is_of_exception() && after.get(&later_workload) < before.get(&workload_and_file_of(finding))
         {
             DiffStatus::Gone
-        } else if self.unseen.contains(&later_workload)
+        } else if unseen.contains(&later_workload)
             || is_about_running_server(finding) && !self.queried.contains(&later_workload)
         {
             DiffStatus::Unseen

@@ -106,6 +106,8 @@ pub struct RuleInfo {
     pub(crate) lists_services: bool,
     /// True if the rule's advice is about the container's requests and limits, or is derived from them.
     pub(crate) follows_resources: bool,
+    /// True if the rule's findings depend only on requests and limits, so that an unread configuration can't hide them.
+    pub(crate) reads_only_resources: bool,
     /// True if the rule's advice gives a server the time to load or save its data, so that a resize writes it too.
     pub(crate) follows_data_size: bool,
     /// True if `fix --suggested` lists the finding as a decision even though it does not fail `check`.
@@ -164,6 +166,7 @@ impl RuleInfo {
         always_fixes_caches: false,
         lists_services: false,
         follows_resources: false,
+        reads_only_resources: false,
         follows_data_size: false,
         is_always_listed: false,
         is_about_durability: false,

@@ -76,6 +76,7 @@ rule! {
         stage: Some(Stage::Request),
         settings: Some(SettingGroup::Request),
         follows_resources: true,
+        reads_only_resources: true,
     }
 }
 

@@ -127,6 +127,7 @@ rule! {
         chart_topic: Some(ChartTopic::Resources),
         with_first_limit: Some(new_rule_with_minimum_limit),
         follows_resources: true,
+        reads_only_resources: true,
         is_essential: true,
     }
 }

@@ -58,6 +58,7 @@ rule! {
         harm: Some(Harm::FailedStart),
         chart_topic: Some(ChartTopic::Field),
         follows_resources: true,
+        reads_only_resources: true,
         is_essential: true,
     }
 }

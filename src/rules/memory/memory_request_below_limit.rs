@@ -70,6 +70,7 @@ rule! {
         stage: Some(Stage::Request),
         settings: Some(SettingGroup::Request),
         follows_resources: true,
+        reads_only_resources: true,
         is_essential: true,
         replaces: &[MemoryLimitMissing::INFO.id, MemoryRequestMissing::INFO.id],
     }

@@ -56,6 +56,7 @@ rule! {
         settings: Some(SettingGroup::Request),
         same_cause: Some(SameCause::AsInContainer(MemoryLimitMissing::INFO.id)),
         follows_resources: true,
+        reads_only_resources: true,
     }
 }
 

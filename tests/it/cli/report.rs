@@ -66,6 +66,23 @@ fn only_new_findings_fail_a_pipeline() {
 }
 
 #[test]
+fn a_new_limit_is_fixed_although_the_configuration_has_become_unknown() {
+    let folder = tempfile::tempdir().unwrap();
+    let policy = file_with_only("baseline", &["memory-limit-missing"]);
+    let save = |name: &str, set: StatefulSet| {
+        let path = folder.path().join(name).to_str().unwrap().to_owned();
+        let stream = format!("---\n{}\n---\n{}\n", set.build(), headless_service("a"));
+        piped(&["check", "-", "--policy", &policy, "-o", &format!("json={path}")], stream);
+        path
+    };
+    let before = save("before", statefulset("a").container("resources", json!({})));
+    for (limit, status) in [("1Gi", "fixed"), ("${LIMIT}", "unseen")] {
+        let after = save(status, statefulset("a").limit(limit).args(&["/conf/redis.conf"]));
+        assert_eq!(diff(&before, &after).0, expected(&[(status, "a")]));
+    }
+}
+
+#[test]
 fn diff_distinguishes_unseen_gone_and_suppressed_from_fixed() {
     let folder = tempfile::tempdir().unwrap();
     let save = |name: &str, object: Value| save(folder.path(), name, &[object, headless_service("a")]);
