@@ -44,6 +44,12 @@ fn a_server_that_refuses_writes_counts_as_down() {
     for (size, down) in [("100mb", "<strong>0</strong> <span>down<"), ("100kb", "<strong>1</strong> <span>down<")] {
         let server = Redis::start(&program, &format!("save \"\"\nmaxmemory {size}"));
         let page = plimsoll(&["audit", "--live-address", &server.address(), "-o", "html"]).out;
-        assert!(page.contains(down), "{page}");
+        assert!(page.contains(down) && !page.contains("no server was asked"), "{page}");
     }
+}
+
+#[test]
+fn a_page_says_beside_its_count_of_outages_that_no_server_was_asked() {
+    let page = plimsoll(&["audit", "--from-dump", "tests/fixtures/stored", "-o", "html"]).out;
+    assert!(page.contains("<span>down</span> <small>no server was asked</small>"), "{page}");
 }

@@ -110,7 +110,7 @@ pub(super) fn render_overview_section(
             @for warning in progress.iter().flat_map(|progress| &progress.warnings) {
                 p.tight { strong { "Warning:" } " " bdi { (warning) } "." }
             }
-            @if !rows.is_empty() { (render_count_tiles(totals, progress.map(|progress| &progress.earlier_totals))) }
+            @if !rows.is_empty() { (render_count_tiles(reports, totals, progress.map(|progress| &progress.earlier_totals))) }
             @if let Some(progress) = progress {
                 p {
                     strong { "Since " (format_time(progress.since, "%-d %B %Y")) ":" } " " (progress.finding_changes) "."
@@ -145,7 +145,28 @@ fn render_denied_creations(report: &SavedReport) -> Markup {
     }
 }
 
-fn render_count_tiles(totals: &ConcernTotals, previous: Option<&ConcernTotals>) -> Markup {
+/// Says which audits asked no server, since those miss an outage behind ready Pods.
+fn describe_audits_without_queries(reports: &[SummarisedReport]) -> Option<String> {
+    let mut unasked = 0;
+    for SummarisedReport { report, .. } in reports {
+        let Some(audit) = &report.sections.audit else { continue };
+        // A server that is down leaves a verdict, but no answer.
+        let has_asked = !audit.verdicts.is_empty() || report.workloads.iter().any(|workload| workload.asked);
+        unasked += usize::from(!has_asked && !report.workloads.is_empty());
+    }
+    match unasked {
+        0 => None,
+        all if all == reports.len() => Some("no server was asked".to_owned()),
+        some => Some(format!("no server was asked in {}", format_count_with_noun(some, "cluster"))),
+    }
+}
+
+fn render_count_tiles(
+    reports: &[SummarisedReport],
+    totals: &ConcernTotals,
+    previous: Option<&ConcernTotals>,
+) -> Markup {
+    let unasked = describe_audits_without_queries(reports);
     html! {
         ul.tiles {
             li { a href=(build_filter_link("show", "")) {
@@ -155,6 +176,7 @@ fn render_count_tiles(totals: &ConcernTotals, previous: Option<&ConcernTotals>) 
             @for (concern, count) in &totals.counts {
                 li class=(if *count == 0 { "zero" } else { "deadly" }) { a href=(build_filter_link("show", concern.html_link_name())) {
                     strong { (count) } " " span { (concern.display_phrase()) }
+                    @if *concern == Concern::Down { @if let Some(unasked) = &unasked { " " small { (unasked) } } }
                     (render_count_change(*count, previous.and_then(|previous| previous.counts.get(concern).copied())))
                 } }
             }
