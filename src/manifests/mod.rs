@@ -31,6 +31,7 @@ mod read;
 mod read_bounded;
 mod read_result;
 mod relevance;
+mod remotes;
 mod render;
 mod repository;
 mod resource;
@@ -67,6 +68,7 @@ pub(crate) use self::read_bounded::{
 };
 pub(crate) use self::read_result::Manifests;
 pub(crate) use self::relevance::summarize_unrelated_notes;
+pub(crate) use self::remotes::RemoteNames;
 pub(crate) use self::render::{
     AffectedWorkloads, ChangedFiles, SuggestedSetting, UncheckedRedisInput, UnpairedValues, describe_skipped_folders,
     find_sources_skipping_undeployed_folders, read_new_and_old_project,

@@ -10,6 +10,7 @@ use tempfile::TempDir;
 
 use crate::cli::failure::CliError;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
+use crate::manifests::RemoteNames;
 
 /// A git commit, with the temporary folder into which its files are written.
 pub(super) struct GitRevision {
@@ -64,7 +65,10 @@ impl GitRevision {
         command.args(["read-tree", "-u", "--reset", "--no-recurse-submodules", &self.commit]);
         run_and_capture_stdout(&mut command).map_err(failed)?;
         // An empty `.git` marks the folder as a repository's root, which no link or path in these files may leave.
-        fs::create_dir(self.checkout_folder().join(".git")).map_err(|error| failed(error.to_string()))
+        fs::create_dir(self.checkout_folder().join(".git")).map_err(|error| failed(error.to_string()))?;
+        // Both sides must agree on which Applications deploy this repository.
+        let remotes = RemoteNames::read(&self.repository);
+        remotes.write_into_copy(&self.checkout_folder()).map_err(|error| failed(error.to_string()))
     }
 }
 

@@ -48,6 +48,38 @@ fn archive_folder_deployed_by_argo_cd_is_judged() {
     }
 }
 
+/// Returns a repository with two servers below the folder of an Application for the namespace `shop`.
+fn with_application(directory: &str) -> Repository {
+    let application = format!(
+        "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: a}}\nspec:\n  destination: {{namespace: shop}}\n  \
+         source:\n    repoURL: https://git.example.com/shop.git\n    path: cache\n    directory: {{recurse: true, {directory}}}\n"
+    );
+    Repository::new(&[("cache/prod/a.yaml", REDIS), ("cache/stage/eu/a.yaml", REDIS), ("app.yaml", &application)])
+}
+
+fn list_files_in_shop(repository: &Repository) -> Vec<String> {
+    let report = repository.check(". -o json").json();
+    let in_shop = report["workloads"].as_array().unwrap().iter().filter(|it| it["object"]["namespace"] == "shop");
+    in_shop.map(|it| it["file"].as_str().unwrap().trim_start_matches("./").to_owned()).collect()
+}
+
+#[test]
+fn an_application_lends_its_namespace_only_to_the_files_that_it_deploys() {
+    for directory in [
+        "exclude: 'stage/*'",
+        "exclude: '{config.json,stage/*}'",
+        "include: 'prod/*.yaml'",
+        "include: '*.yaml', exclude: '*/eu/*'",
+    ] {
+        assert_eq!(list_files_in_shop(&with_application(directory)), ["cache/prod/a.yaml"], "{directory}");
+    }
+    for (remote, count) in [("git@example.com:fork/shop", 2), ("https://git.example.com/wiki.git", 0)] {
+        let repository = with_application("");
+        repository.write(".git/config", &format!("[remote \"origin\"]\n\turl = {remote}\n"));
+        assert_eq!(list_files_in_shop(&repository).len(), count, "{remote}");
+    }
+}
+
 #[test]
 fn flux_root_path_of_another_source_does_not_include_archives() {
     for (source, judged) in [("flux-system", 1), ("flux-manifests", 0)] {

@@ -62,12 +62,36 @@ pub(crate) fn find_entries_matching_glob(
 
 /// Lists the files that `git ls-files` would find for a pattern. In git's patterns, wildcards also match `/`.
 pub(crate) fn find_files_by_git_pathspec(folder: &ReadablePath, pattern: &str) -> Vec<(String, ReadablePath)> {
+    let Ok(matcher) = Regex::new(&translate_wildcards(pattern)) else { return Vec::new() };
+    let mut files = find_entries_matching_glob(folder, "**/*", DirEntryKind::Files);
+    files.retain(|(path, _)| matcher.is_match(path));
+    files
+}
+
+/// Compiles `directory.include` or `directory.exclude`, which is like a pattern of git but also has `{a,b}`.
+pub(super) fn compile_directory_pattern(pattern: &str) -> Option<Regex> {
+    let (mut expression, mut depth) = (String::new(), 0_usize);
+    for part in translate_wildcards(pattern).split_inclusive(['{', '}', ',']) {
+        if let Some(text) = part.strip_suffix(r"\{") {
+            depth += 1;
+            expression.extend([text, "(?:"]);
+        } else if let (Some(text), 1..) = (part.strip_suffix(r"\}"), depth) {
+            depth -= 1;
+            expression.extend([text, ")"]);
+        } else if let (Some(text), 1..) = (part.strip_suffix(','), depth) {
+            expression.extend([text, "|"]);
+        } else {
+            expression.push_str(part);
+        }
+    }
+    Regex::new(&expression).ok()
+}
+
+/// Returns the regular expression for a whole path, in which the wildcards also match `/`.
+fn translate_wildcards(pattern: &str) -> String {
     let mut expression = regex::escape(pattern);
     for (wildcard, meaning) in [(r"\*", ".*"), (r"\?", "."), (r"\[!", "[^"), (r"\[", "["), (r"\]", "]"), (r"\-", "-")] {
         expression = expression.replace(wildcard, meaning);
     }
-    let Ok(matcher) = Regex::new(&format!("^{expression}$")) else { return Vec::new() };
-    let mut files = find_entries_matching_glob(folder, "**/*", DirEntryKind::Files);
-    files.retain(|(path, _)| matcher.is_match(path));
-    files
+    format!("^{expression}$")
 }
