@@ -11,11 +11,11 @@ use super::server::{QueriedServer, ServerInfo};
 use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::report::{BoundedServer, MemoryShortage, format_count_with_noun};
-use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size;
+use crate::rules::{count_uncovered_slots, has_no_maxmemory};
 
 /// A container with this many restarts counts as crash-looping until the kubelet resets its back-off.
 const CRASH_LOOP_RESTARTS: u64 = 3;
@@ -152,7 +152,15 @@ pub(super) fn decide_next_step(subject: &AdoptionCandidate, servers: &[QueriedSe
             "it is adopted together with {name}, whose step comes first"
         ));
     }
+    if matches!(decision.step, AdoptionStep::Adopted | AdoptionStep::HasUserSetMaxmemory) && is_cluster_broken(servers)
+    {
+        "it has a maxmemory, but its Cluster is broken: some slots have no master".clone_into(&mut decision.message);
+    }
     AdoptionDecision { maxmemory_by_container: targets, ..decision }
+}
+
+pub(super) fn is_cluster_broken(servers: &[QueriedServer]) -> bool {
+    servers.iter().any(|server| count_uncovered_slots(&server.live) > Some(0))
 }
 
 /// Returns a refusal if the workload is a queue or store, and a maxmemory would make it evict keys; otherwise `None`.

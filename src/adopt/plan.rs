@@ -107,13 +107,16 @@ impl AdoptionPlan {
             let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
             let query = query
                 .with_owning_operator_resource(manifest.name(), manifest.is_plain_or_first_component())
-                .without_sentinels_and_reading_only_directive(MAXMEMORY);
+                .without_sentinels_and_reading_only_directives(&[MAXMEMORY, "save", "dir"]);
             entries.push(WorkloadAdoptionPlan::new(
                 AdoptionCandidate { given_memory: options.memory, allows_eviction: options.allows_eviction, ..subject },
                 query,
             ));
         }
         query_servers_and_update_decisions(survey, &mut entries.iter_mut().collect::<Vec<_>>()).await?;
+        for (entry, manifest) in entries.iter_mut().zip(&mut workloads) {
+            entry.forecast_steps(policies, manifest);
+        }
         // A replica's first limit follows its master's, which the first round chooses.
         for is_first_round in [true, false] {
             let work = stream::iter(entries.iter_mut().zip(&workloads));
@@ -247,6 +250,13 @@ impl WorkloadAdoptionPlan {
         let decision = decide_next_step(&subject, &[]);
         let (changes, skipped, failures) = Default::default();
         Self { subject, query, servers: Vec::new(), stuck_pod: None, decision, changes, skipped, failures }
+    }
+
+    /// Lends the servers' answers to `manifest` for the forecast.
+    pub(super) fn forecast_steps(&mut self, policies: &Policies, manifest: &mut ManifestWorkload) {
+        manifest.workload.live = self.servers.iter().map(|server| server.live.clone()).collect();
+        self.subject.forecast_steps(policies, manifest);
+        manifest.workload.live.clear();
     }
 
     pub(super) fn update_decision(&mut self) {

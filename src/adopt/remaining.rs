@@ -1,14 +1,14 @@
 //! The one step that remains until a workload keeps its maxmemory through every restart.
 
 use super::apply::ApplyTiming;
-use super::decide::AdoptionStep;
+use super::decide::{AdoptionStep, is_cluster_broken};
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments};
 use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::live::StuckPod;
 use crate::report::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Precaution, find_volume_shared_during_rollout, has_no_maxmemory};
+use crate::rules::{Precaution, has_no_maxmemory};
 
 const USUAL_LIMIT_BYTES: u64 = 512 << 20;
 
@@ -32,6 +32,13 @@ pub(super) enum StepGroup {
     KeepsData,
     Other,
     DeletesData,
+}
+
+impl StepGroup {
+    fn for_effect(effect: &RedisChange) -> Self {
+        let is_harmless = effect.notes.is_empty() && (effect.keeps_data() || !effect.restarts);
+        if is_harmless { Self::Other } else { Self::DeletesData }
+    }
 }
 
 /// What holds for many workloads, and so is said once.
@@ -132,6 +139,7 @@ impl WorkloadAdoptionPlan {
             Progress::Skipped | Progress::AwaitsRollout if let Some(pod) = &self.stuck_pod => {
                 self.build_step_for_stuck_pod(pod, adopt)
             }
+            Progress::Bounded if is_cluster_broken(&self.servers) => self.build_step_for_broken_cluster(adopt),
             Progress::Bounded if self.decision.is_full => match self.find_step_for_large_first_limit(adopt) {
                 Some(step) if self.subject.rollout.changes.iter().any(|change| change.setting == MAXMEMORY) => {
                     let advice =
@@ -193,6 +201,14 @@ impl WorkloadAdoptionPlan {
         )
     }
 
+    fn build_step_for_broken_cluster(&self, adopt: &AdoptCommand) -> RemainingStep {
+        let namespace = quote_for_shell(&self.subject.workload_ref().namespace);
+        RemainingStep::new(
+            format!("{}. This shows the cause:", self.decision.message),
+            Some(format!("plimsoll audit -n {namespace} --live{}", adopt.cluster_options)),
+        )
+    }
+
     /// Announces a limit above the usual one, since its request may fit on no node.
     fn find_step_for_large_first_limit(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
         let subject = &self.subject;
@@ -251,7 +267,11 @@ impl WorkloadAdoptionPlan {
             return self.build_step_with_rollout(&advice, None);
         }
         let pods = subject.list_pods_without_start_value(&self.servers);
-        let command = step.format_command(&pods, subject.restart.as_ref(), &adopt.cluster_options);
+        let command = step.format_command(&pods, &adopt.cluster_options);
+        if step.deletes_pods() {
+            let group = step.deletion.as_deref().map_or(StepGroup::DeletesData, StepGroup::for_effect);
+            return RemainingStep { group, ..RemainingStep::new(step.describe(), command) };
+        }
         self.build_step_with_rollout(&step.describe(), command)
     }
 
@@ -315,9 +335,13 @@ impl WorkloadAdoptionPlan {
     }
 
     fn needs_only_recreate_strategy(&self) -> bool {
+        let Some(restart) = &self.subject.restart else { return false };
+        // `AtRisk` is data that would come back but for the shared folder.
         self.subject.workload_ref().kind == "Deployment"
-            && find_volume_shared_during_rollout(&self.subject.workload).is_some()
-            && self.subject.restart.as_ref().is_some_and(|restart| restart.restarts && restart.notes.len() == 1)
+            && restart.shares_folder
+            && restart.data == Some(DataOutcome::AtRisk)
+            && restart.notes.len() == 1
+            && !restart.dissolves_cluster
     }
 
     /// Returns `None` where `fix` could not write the maxmemory.
@@ -348,9 +372,8 @@ impl WorkloadAdoptionPlan {
             let effect = "That restarts it. Give it the strategy Recreate first, or two servers share one folder and writes are lost";
             return RemainingStep::new(format!("{advice}. {effect}"), command);
         }
-        let is_harmless = restart.notes.is_empty() && (restart.keeps_data() || !restart.restarts);
         RemainingStep {
-            group: if is_harmless { StepGroup::Other } else { StepGroup::DeletesData },
+            group: StepGroup::for_effect(restart),
             ..RemainingStep::new(format!("{advice}. The rollout {}", restart.describe_effect_of_applying()), command)
         }
     }

@@ -4,7 +4,7 @@ use crate::live::{ContainerRestarts, PodEndpoint, PodServer, QueryError};
 use crate::rules::maxmemory::first_limit::maxmemory_with_headroom;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::workload::Answers;
+use crate::workload::{Answers, LiveServer};
 
 /// The Redis server in one container of a Pod, with the result of querying it.
 #[derive(Debug, Clone)]
@@ -23,6 +23,8 @@ pub(super) struct QueriedServer {
     /// False if the server's `CONFIG` command is renamed or not permitted.
     pub(super) accepts_config_command: bool,
     pub(super) contact: PodEndpoint,
+    /// All replies, which say whether it saves, and whether its Cluster serves.
+    pub(super) live: LiveServer,
 }
 
 /// The values from one `INFO` reply that adoption needs. Amounts are in bytes.
@@ -79,14 +81,15 @@ impl QueriedServer {
         });
         Some(Self {
             accepts_config_command: live.answers.config.text(MAXMEMORY).is_some(),
-            pod: live.name,
-            container: live.container,
+            pod: live.name.clone(),
+            container: live.container.clone(),
             limit: live.limit_bytes,
             resizer,
             start_maxmemory,
             restarts,
             info: sample,
             contact,
+            live,
         })
     }
 }

@@ -23,7 +23,7 @@ use crate::report::{RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, PodReplacement, SetMaxmemory};
 use crate::workload::{Container, Workload};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -123,7 +123,6 @@ impl AdoptionCandidate {
                 .with_selector_of(manifest.written_object())
                 .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
         );
-        subject.restart = predict_restart(manifest, policies);
         subject.purpose = manifest.find_purpose(policies);
         subject.read_operator(policies, manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {
@@ -152,6 +151,14 @@ impl AdoptionCandidate {
             self.resource = Some(manifest.name().to_string());
         } else if late_start.is_some() {
             self.obstacle = None;
+        }
+    }
+
+    /// Predicts what the steps that may be printed do to the servers, whose answers `manifest` should have by now.
+    pub(super) fn forecast_steps(&mut self, policies: &Policies, manifest: &ManifestWorkload) {
+        self.restart = predict_restart(manifest, PodReplacement::Rollout, policies);
+        if let Some(step) = self.start_step.as_mut().filter(|step| step.deletes_pods()) {
+            step.deletion = predict_restart(manifest, PodReplacement::Deletion, policies).map(Box::new);
         }
     }
 

@@ -17,7 +17,8 @@ use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
-    ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, Ratio, Scene, Tristate, has_no_maxmemory,
+    ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, PodReplacement, Ratio, Scene, Tristate,
+    has_no_maxmemory,
 };
 use crate::workload::{Surroundings, Workload};
 
@@ -106,7 +107,10 @@ pub(super) fn plan_memory(
     if history.adoption == AdoptionState::None && history.incidents.is_empty() && workload.workload.live.is_empty() {
         return plan;
     }
-    plan.restart = predict_restart(workload, policies).map(Box::new);
+    plan.restart = predict_restart(workload, PodReplacement::Rollout, policies).map(Box::new);
+    if let Some(step) = plan.start_step.as_mut().filter(|step| step.deletes_pods()) {
+        step.deletion = predict_restart(workload, PodReplacement::Deletion, policies).map(Box::new);
+    }
     plan.resize_command = Some(
         ResizeCommand::new(workload.name(), policy)
             .with_selector_of(workload.written_object())

@@ -5,8 +5,8 @@ use crate::kubernetes::json;
 use crate::report::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::maxmemory::size;
 use crate::rules::{
-    self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PredictedDataOutcome, Scene, ServerChange,
-    Severity, find_volume_shared_during_rollout,
+    self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PodReplacement, PredictedDataOutcome,
+    Scene, ServerChange, Severity,
 };
 use crate::workload::Persistence;
 
@@ -46,7 +46,8 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
             change.data_reason = reason;
         }
     }
-    if change.restarts && scene.rollout_loses_cluster_membership() {
+    change.dissolves_cluster = change.restarts && scene.rollout_loses_cluster_membership();
+    if change.dissolves_cluster {
         change.notes.push("the Cluster has to be created again".to_owned());
     }
     if change.kind == ChangeKind::Restarted {
@@ -55,21 +56,25 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
     flag_unknown_master(change, scene);
 }
 
-/// Notes a rolling update whose new Pod loads the files before the old one has saved them.
+/// Notes a new Pod that loads the files before the old one has saved them.
 fn flag_shared_folder(change: &mut RedisChange, scene: &Scene) {
     let workload = scene.workload();
-    if find_volume_shared_during_rollout(workload).is_none()
-        || !matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown))
-    {
+    let replacement = scene.pod_replacement().unwrap_or(PodReplacement::Rollout);
+    change.shares_folder = scene.new_pod_shares_data_folder(replacement);
+    if !change.shares_folder || !matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown)) {
         return;
     }
+    let cause = match replacement {
+        PodReplacement::Rollout => "its rolling update",
+        PodReplacement::Deletion => "its immediate replacement",
+    };
     let mut configs = workload.servers().filter_map(|server| server.config.as_ref());
     let loss = if configs.all(|config| config.persistence.value() == Some(&Persistence::Rdb)) {
         "the writes since the last snapshot are lost"
     } else {
         "writes can be lost"
     };
-    change.notes.push(format!("its rolling update puts two servers on one folder, so {loss}"));
+    change.notes.push(format!("{cause} puts two servers on one folder, so {loss}"));
     // Data that may not fit a first limit must still be measured.
     flag_risk_of_first_memory_limit(change, scene);
     if change.data == Some(DataOutcome::Loaded) {

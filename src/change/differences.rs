@@ -85,7 +85,8 @@ pub(super) fn build_scene_for_workload<'a>(context: &'a Context, workload: &'a M
 }
 
 pub(super) fn to_state_before_change<'a>(workload: &'a ManifestWorkload) -> WorkloadBeforeChange<'a> {
-    WorkloadBeforeChange::new(&workload.workload, workload.object(), workload.inventory())
+    let before = WorkloadBeforeChange::new(&workload.workload, workload.object(), workload.inventory());
+    WorkloadBeforeChange { component: workload.component(), ..before }
 }
 
 /// Lists the workload's objects that differ. The workload itself, or the operator's resource, comes first if it

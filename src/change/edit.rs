@@ -3,10 +3,7 @@
 
 use serde_json::Value;
 
-use super::differences::{
-    ChangedObject, RandomFieldDetector, build_scene_for_workload, context_for_read_only_scene, list_changed_objects,
-    to_state_before_change,
-};
+use super::differences::{ChangedObject, RandomFieldDetector, list_changed_objects, to_state_before_change};
 use super::effect::WorkloadUpdate;
 use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
@@ -16,7 +13,7 @@ use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
 use crate::report::{DataOutcome, RedisChange};
 use crate::rules::{
-    AOF_RULE, FIRST_BOUND_RULE, RESTART_RULE, Transition, WorkloadBeforeChange, find_volume_shared_during_rollout,
+    AOF_RULE, FIRST_BOUND_RULE, PodReplacement, RESTART_RULE, Transition, WorkloadBeforeChange,
     has_dormant_eviction_policy,
 };
 
@@ -24,10 +21,6 @@ use crate::rules::{
 pub(crate) struct JudgedEdit {
     pub(crate) change: RedisChange,
     pub(crate) harms: Vec<Judged>,
-    /// True if the rollout starts a new server on the data directory that the old server still writes to.
-    pub(crate) overlaps_on_data_directory: bool,
-    /// True if the restart breaks up the Redis Cluster, so that it has to be created again.
-    pub(crate) dissolves_cluster: bool,
     /// The objects that the edit changes: the workload itself, and related objects such as its ConfigMaps.
     pub(crate) objects: Vec<ObjectRef>,
 }
@@ -56,15 +49,19 @@ pub(crate) fn judge_edit(
     if update.has_no_changes() {
         return None;
     }
-    Some(judge_update(update, policies))
+    Some(judge_update(update, PodReplacement::Rollout, policies))
 }
 
-/// Predicts what a rollout does to a running workload and its data; `None` if it has no Pod template.
-pub(crate) fn predict_restart(workload: &ManifestWorkload, policies: &Policies) -> Option<RedisChange> {
+/// Predicts what a step does to a running workload and its data; `None` if it has no Pod template.
+pub(crate) fn predict_restart(
+    workload: &ManifestWorkload,
+    step: PodReplacement,
+    policies: &Policies,
+) -> Option<RedisChange> {
     let old = Value::clone(workload.written_object());
     let new = with_pod_restart_change(&old)?;
     let object = ChangedObject { name: workload.name().clone(), places: list_differing_fields(&old, &new), old, new };
-    let mut change = judge_update(build_workload_update(workload, workload, vec![object]), policies).change;
+    let mut change = judge_update(build_workload_update(workload, workload, vec![object]), step, policies).change;
     if workload.find_purpose(policies).is_some_and(|purpose| purpose.is_declared_queue_or_store()) {
         let starts_empty = change.data == Some(DataOutcome::Lost);
         let mut rule_ids = Vec::from_iter(starts_empty.then_some(RESTART_RULE));
@@ -81,26 +78,17 @@ pub(crate) fn predict_restart(workload: &ManifestWorkload, policies: &Policies) 
     Some(change)
 }
 
-fn judge_update(update: WorkloadUpdate, policies: &Policies) -> JudgedEdit {
+fn judge_update(update: WorkloadUpdate, step: PodReplacement, policies: &Policies) -> JudgedEdit {
     let WorkloadUpdate { old, new, .. } = update;
     let secrets = update.secrets.iter().map(|secret| secret.name.clone()).collect();
-    let transition =
-        Transition { rolls_out: update.triggers_rollout(), changed_secrets: secrets, ..Transition::default() };
+    let replacement = (step == PodReplacement::Deletion || update.triggers_rollout()).then_some(step);
+    let transition = Transition { replacement, changed_secrets: secrets, ..Transition::default() };
     let before = WorkloadBeforeChange { transition: Some(&transition), ..to_state_before_change(old) };
     let harms = new.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
         judge_manifest_change(policies, component, before, new.inventory_without_operator_objects())
     });
     let change = update.build_change_entry(new.source_file().to_owned(), before, &harms);
-    let overlaps = change.restarts && find_volume_shared_during_rollout(&new.workload).is_some();
-    JudgedEdit {
-        change,
-        harms,
-        overlaps_on_data_directory: overlaps,
-        dissolves_cluster: build_scene_for_workload(&context_for_read_only_scene(), new)
-            .with_state_before_change(Some(before))
-            .rollout_loses_cluster_membership(),
-        objects: update.objects.into_iter().map(|object| object.name).collect(),
-    }
+    JudgedEdit { change, harms, objects: update.objects.into_iter().map(|object| object.name).collect() }
 }
 
 /// Lists the findings that an edit introduces or makes worse.

@@ -44,6 +44,8 @@ pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: 
         accepting_annotation: None,
         may_leave_no_master: false,
         has_sentinels_of_unknown_master: false,
+        shares_folder: false,
+        dissolves_cluster: false,
         notes: Vec::new(),
     }
 }
@@ -136,6 +138,9 @@ impl WorkloadUpdate<'_> {
         flag_risk_of_first_memory_limit(&mut change, &scene);
         for finding in harmful_findings {
             worsen_outcome_for_finding(&mut change, finding);
+        }
+        if change.dissolves_cluster && change.keeps_data() {
+            change.data = Some(DataOutcome::AtRisk);
         }
         change
     }

@@ -32,7 +32,7 @@ use crate::engine::{Judged, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
 use crate::policy::ShownAdvice;
 use crate::report::{ChangeKind, Comparison, DataOutcome, RedisChange};
-use crate::rules::{Relocation, ServicesInOtherReleases, Transition, WorkloadBeforeChange};
+use crate::rules::{PodReplacement, Relocation, ServicesInOtherReleases, Transition, WorkloadBeforeChange};
 
 /// The result of `check --before`: the changes between two states of the files, and the resulting findings.
 pub(crate) struct ComparisonResult<'a> {
@@ -232,7 +232,7 @@ fn judge_updated_workload(
         applier,
         teardown,
         relocation,
-        rolls_out: update.triggers_rollout(),
+        replacement: update.triggers_rollout().then_some(PodReplacement::Rollout),
         changed_secrets: secrets,
         dropped_objects: dropped,
     };

@@ -104,6 +104,10 @@ fn build_outage_diagnosis_for_loading_server(instance: &RedisInstance) -> Diagno
 }
 
 fn plan_pod_restart_with_commands_only_if_safe(instances: &[&RedisInstance], advice: &str) -> RecoveryStep {
+    if instances.iter().any(|instance| instance.declared_setup.deletion_shares_folder) {
+        return RecoveryStep::without_command(format!("{advice}; stop each Pod before its replacement starts"))
+            .with_data_loss_warning("deleting a Pod puts two servers on one folder, so writes can be lost");
+    }
     let pods = instances.iter().filter_map(|instance| instance.pod.as_ref());
     plan_restart_with_commands_only_if_data_survives(
         instances,

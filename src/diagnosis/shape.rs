@@ -7,7 +7,7 @@ use crate::kubernetes::{
     Inventory, Kind, Lookup, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key,
     service_selects_labels, text_at,
 };
-use crate::rules::Scene;
+use crate::rules::{PodReplacement, Scene};
 use crate::workload::{Container, Persistence, Sentinels, Topology, VolumeSource, Workload};
 
 /// The intended setup of a workload, as its manifests declare it.
@@ -35,6 +35,8 @@ pub(crate) struct DeclaredSetup {
     pub(super) blocking_network_policy: Option<ObjectRef>,
     /// True if every server saves its data on a volume that outlives its Pod.
     pub(super) keeps_data: bool,
+    /// True if the replacement of a deleted Pod may start on the folder that the old one still uses.
+    pub(super) deletion_shares_folder: bool,
     pub(super) pod_labels: Map<String, Value>,
     pub(super) services: Vec<RedisService>,
 }
@@ -104,6 +106,7 @@ impl DeclaredSetup {
             named_hosts: Vec::new(),
             governing_service: workload.governing.as_ref().map(|governing| governing.name.clone()),
             keeps_data: workload.servers().next().is_some() && workload.servers().all(persists_data_on_claim),
+            deletion_shares_folder: false,
             pod_labels: Map::new(),
             services: Vec::new(),
         }
@@ -111,6 +114,7 @@ impl DeclaredSetup {
 
     pub(crate) fn from_scene(scene: &Scene, inventory: &dyn Inventory) -> Self {
         let mut shape = Self::from_workload_without_related_objects(scene.workload());
+        shape.deletion_shares_folder = scene.new_pod_shares_data_folder(PodReplacement::Deletion);
         shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
         shape.proxies = FrontProxy::list_for_workload(scene, inventory);
         if scene.workload().servers().next().is_none() {

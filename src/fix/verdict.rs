@@ -231,13 +231,13 @@ impl EditedWorkload<'_> {
         if !change.restarts {
             return None;
         }
-        if self.edit.overlaps_on_data_directory {
+        if change.shares_folder {
             return Some(Danger::SharesFolder);
         }
         if self.is_resized(selection) {
             return None;
         }
-        if self.edit.dissolves_cluster {
+        if change.dissolves_cluster {
             return Some(Danger::LosesCluster);
         }
         let empties = change.data > Some(DataOutcome::Unknown);

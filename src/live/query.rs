@@ -134,11 +134,11 @@ impl WorkloadQuery {
         ))
     }
 
-    /// Removes the Sentinels from the query, and makes `directive` the only directive that the servers are queried for.
-    pub(crate) fn without_sentinels_and_reading_only_directive(mut self, directive: &str) -> Self {
+    /// Removes the Sentinels from the query, and asks the servers only for these directives.
+    pub(crate) fn without_sentinels_and_reading_only_directives(mut self, directives: &[&str]) -> Self {
         self.containers.retain(|container| !container.is_sentinel);
         for container in &mut self.containers {
-            container.directives = vec![directive.to_owned()];
+            container.directives = directives.iter().copied().map(str::to_owned).collect();
         }
         self
     }

@@ -60,6 +60,12 @@ pub(crate) struct RedisChange {
     /// The same, also if the Pods are replaced only when they are deleted.
     #[serde(skip)]
     pub(crate) has_sentinels_of_unknown_master: bool,
+    /// True if a new server may start on the data folder that the old one still uses.
+    #[serde(skip)]
+    pub(crate) shares_folder: bool,
+    /// True if the restart breaks up the Redis Cluster, so that it has to be created again.
+    #[serde(skip)]
+    pub(crate) dissolves_cluster: bool,
     /// Further effects of the change. Each is printed as a clause in the change's line of the report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<String>,

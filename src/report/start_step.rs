@@ -16,6 +16,10 @@ pub(crate) struct StartStep {
     /// The operator's resource if Plimsoll knows its kind, and otherwise the workload.
     target: ObjectRef,
     stamp: String,
+    /// The number of Pods that the workload should have.
+    pod_count: Option<u64>,
+    /// The effect of deleting the Pods; `None` unless [the step does that](Self::deletes_pods).
+    pub(crate) deletion: Option<Box<RedisChange>>,
 }
 
 impl StartStep {
@@ -23,7 +27,14 @@ impl StartStep {
     pub(crate) fn new(workload: &ManifestWorkload, mut late_start: LateStart, is_enforced: bool) -> Self {
         late_start.reaches_new_pods &= is_enforced;
         let stamp = workload.written_object()["metadata"]["resourceVersion"].as_str().unwrap_or("1");
-        Self { late_start, target: workload.name().clone(), stamp: stamp.to_owned() }
+        let scheduled = workload.object()["status"]["desiredNumberScheduled"].as_u64();
+        let pod_count = scheduled.or(workload.workload.replicas.value().copied());
+        Self { late_start, target: workload.name().clone(), stamp: stamp.to_owned(), pod_count, deletion: None }
+    }
+
+    /// An unknown operator would undo a change of the Pod template, so no rollout can be started.
+    pub(crate) fn deletes_pods(&self) -> bool {
+        self.late_start.delivery.is_none() && self.late_start.reaches_new_pods
     }
 
     pub(crate) fn describe(&self) -> String {
@@ -31,7 +42,16 @@ impl StartStep {
             (Some(_), true) => {
                 "roll it out, so that the webhook gives its Pods their maxmemory at each start".to_owned()
             }
-            (None, true) => "replace its Pods, so that the webhook gives them their maxmemory at each start".to_owned(),
+            (None, true) => {
+                let how = if self.deletion.as_ref().is_some_and(|deletion| deletion.shares_folder) {
+                    "have its operator stop its Pods before it starts new ones"
+                } else {
+                    "replace its Pods"
+                };
+                let effect = self.deletion.as_deref().map(RedisChange::describe_effect_of_applying);
+                let effect = effect.map(|effect| format!(". Deleting a Pod {effect}")).unwrap_or_default();
+                format!("{how}, so that the webhook gives them their maxmemory at each start{effect}")
+            }
             (Some(delivery), false) => format!(
                 "the webhook gives its Pods no start value, so write its maxmemory into {} too",
                 delivery.place_read_at_start
@@ -45,12 +65,7 @@ impl StartStep {
     }
 
     /// Returns the command that replaces `pods`; `None` if that would not help, or needs care.
-    pub(crate) fn format_command(
-        &self,
-        pods: &[String],
-        restart: Option<&RedisChange>,
-        cluster_options: &str,
-    ) -> Option<String> {
+    pub(crate) fn format_command(&self, pods: &[String], cluster_options: &str) -> Option<String> {
         if !self.late_start.reaches_new_pods {
             return None;
         }
@@ -65,15 +80,19 @@ impl StartStep {
                 quote_for_shell(&patch.to_string())
             ));
         }
-        if !restart.is_some_and(|restart| restart.notes.is_empty()) {
+        let deletion = self.deletion.as_ref()?;
+        if deletion.shares_folder || !deletion.notes.is_empty() || self.target.group() != "apps" {
             return None;
         }
+        // `kubectl rollout status` fails under `OnDelete`, and for a ReplicaSet.
+        let ready = if kind == "daemonset" { "numberReady" } else { "readyReplicas" };
+        let condition = format!("--for='jsonpath={{.status.{ready}}}={}'", self.pod_count?);
         let target = quote_for_shell(&format!("{kind}/{}", self.target.name));
         let mut lines = Vec::new();
         for pod in pods {
             let pod = quote_for_shell(pod);
             lines.push(format!(
-                "kubectl delete pod {pod} {place} && kubectl rollout status {target} {place} --timeout=10m"
+                "kubectl delete pod {pod} {place} && kubectl wait {target} {place} {condition} --timeout=10m"
             ));
         }
         Some(lines.join(" && "))

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::transition::Transition;
 use crate::kubernetes::Inventory;
+use crate::operators::Component;
 use crate::workload::Workload;
 
 /// A workload as it was before a change. In files, the old workload may have another name or kind than the new one.
@@ -15,6 +16,8 @@ pub(crate) struct WorkloadBeforeChange<'a> {
     pub(crate) object: &'a Value,
     /// The stored custom resource if an operator makes the workload from one, and otherwise `object`.
     pub(crate) resource: &'a Value,
+    /// The component that the workload was, if the files have an operator's resource.
+    pub(crate) component: Option<&'a Component>,
     /// The other objects before the change. The update of a workload changes none of them.
     pub(crate) inventory: &'a dyn Inventory,
     /// True if the change removes the workload. The scene then has the old workload, with the new inventory.
@@ -53,6 +56,7 @@ impl<'a> WorkloadBeforeChange<'a> {
             workload,
             object,
             resource: object,
+            component: None,
             inventory,
             is_removed: false,
             other_releases: None,

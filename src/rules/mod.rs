@@ -103,6 +103,7 @@ pub(crate) use self::info::{GivenMemory, SettingGroup};
 #[doc(hidden)]
 pub use self::info::{RuleInfo, Strongest};
 pub(crate) use self::live::describe_refused_writes;
+pub(crate) use self::live_check::count_uncovered_slots;
 pub(crate) use self::live_check::describe_what_fills_server;
 pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub(crate) use self::maxmemory::derivation::Derivation;
@@ -132,13 +133,13 @@ pub(crate) use self::same_cause::SameCause;
 pub(crate) use self::scene::{
     AOF_WRITTEN, BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, ExecPassword, MemoryAutoscaler,
     Port, PredictedDataOutcome, Scene, ServerChange, StartVariant, Tristate, find_evicting_maxmemory_policy,
-    find_volume_shared_during_rollout, may_expose_workload_externally, new_release_refuses_old_rdb_format,
+    may_expose_workload_externally, new_release_refuses_old_rdb_format,
 };
 pub(crate) use self::step::AdviceStep;
 pub(crate) use self::step_edits::SuggestionTarget;
 pub(crate) use self::transition::{
-    ApplyMode, DeployOptions, DeployTool, DroppedObject, RefusedUpdateAction, Relocation, Teardown, TeardownCause,
-    Transition,
+    ApplyMode, DeployOptions, DeployTool, DroppedObject, PodReplacement, RefusedUpdateAction, Relocation, Teardown,
+    TeardownCause, Transition,
 };
 pub use self::violation::Finding;
 pub(crate) use self::violation::{BriefText, ConfigLoadEffect, MessageWithAssumptions, Violation, ViolationMessage};

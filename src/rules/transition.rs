@@ -78,14 +78,23 @@ pub(crate) enum Relocation {
     Cluster,
 }
 
+/// The way in which a step replaces a workload's Pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PodReplacement {
+    /// The Pod template changes, and the controller follows its update strategy.
+    Rollout,
+    /// The Pods are deleted one at a time. No update strategy applies to that.
+    Deletion,
+}
+
 /// The facts about a workload's update that show only when the old and the new revision of the repository are compared.
 #[derive(Debug, Default)]
 pub(crate) struct Transition {
     pub(crate) applier: DeployOptions,
     pub(crate) teardown: Option<Teardown>,
     pub(crate) relocation: Option<Relocation>,
-    /// True if the update makes the workload's controller replace its Pods.
-    pub(crate) rolls_out: bool,
+    /// `None` if the Pods keep running.
+    pub(crate) replacement: Option<PodReplacement>,
     /// The Secrets that the Pods use and that the update changes. Values that a Helm chart generates randomly don't
     /// count.
     pub(crate) changed_secrets: Vec<ObjectRef>,

@@ -1,5 +1,6 @@
 //! The methods of `Workload` that deal with its running servers.
 
+use super::config::Persistence;
 use super::fact::Fact;
 use super::flavours::Flavour;
 use super::live::LiveServer;
@@ -44,6 +45,30 @@ impl Workload {
     #[must_use]
     pub(crate) fn container_of(&self, server: &LiveServer) -> Option<&Container> {
         self.containers.iter().find(|container| container.name == server.container)
+    }
+
+    /// Returns how the running masters of a container save; `None` if one has not said so, or if they disagree.
+    pub(crate) fn read_running_persistence(&self, container: &Container) -> Option<Persistence> {
+        let mut modes = Vec::new();
+        for server in &self.live {
+            let (info, config) = (&server.answers.info, &server.answers.config);
+            if server.container == container.name && info.text("role") == Some("master") {
+                modes.push(match (info.number("aof_enabled")? == 1, config.text("save")?.is_empty()) {
+                    (true, false) => Persistence::Both,
+                    (true, true) => Persistence::Aof,
+                    (false, false) => Persistence::Rdb,
+                    (false, true) => return Some(Persistence::None),
+                });
+            }
+        }
+        let first = *modes.first()?;
+        modes.iter().all(|mode| *mode == first).then_some(first)
+    }
+
+    /// Returns the data directory of a container's running server, unless it is named after its Pod.
+    pub(crate) fn read_running_directory(&self, container: &Container) -> Option<&str> {
+        let server = self.live.iter().find(|server| server.container == container.name)?;
+        server.answers.config.text("dir").filter(|directory| !directory.contains(&server.name))
     }
 
     /// Records that running servers could not be queried. `needs` names the missing input.

@@ -37,7 +37,10 @@ fn decide_again(mut entry: WorkloadAdoptionPlan) -> WorkloadAdoptionPlan {
 }
 
 pub(super) fn plan_under(policies: &Policies, object: &Value, server: QueriedServer) -> WorkloadAdoptionPlan {
-    let subject = AdoptionCandidate::from_manifest(policies, &read_set(object).redis_workloads()[0], true);
+    let set = read_set(object);
+    let workloads = set.redis_workloads();
+    let mut subject = AdoptionCandidate::from_manifest(policies, &workloads[0], true);
+    subject.forecast_steps(policies, &workloads[0]);
     decide_again(WorkloadAdoptionPlan { subject, ..plan(object.clone(), vec![server]) })
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the adoption decisions, with made-up `INFO` values. `tests/it/node/adopt` tests them on real servers.
 
 mod first_limits;
+mod forecasts;
 mod peaks;
 mod sizes;
 mod start_values;
@@ -25,7 +26,7 @@ use crate::live::{ContainerRestarts, PodEndpoint, WorkloadQuery};
 use crate::purpose::{KnownPurpose, Purpose, PurposeSource};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::{ADOPT, Derivation, MEASURED_ANNOTATION, Measurement};
-use crate::workload::Workload;
+use crate::workload::{LiveServer, Workload};
 
 const MIB: u64 = 1 << 20;
 
@@ -69,6 +70,7 @@ fn server(index: usize, data_mib: u64) -> QueriedServer {
         info: Ok(sample),
         accepts_config_command: true,
         contact: PodEndpoint::default(),
+        live: LiveServer::default(),
     }
 }
 

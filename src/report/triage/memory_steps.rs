@@ -95,8 +95,9 @@ fn build_step_to_replace_pods(
     let (assessment, plan) = (workload.assessment, &workload.assessment.memory_plan);
     let incident = assessment.incidents.iter().find(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
     let pods = incident.map_or(&[][..], |incident| &incident.pods);
-    let command = step.format_command(pods, plan.restart.as_deref(), &commands.cluster_options);
-    let advice = format!("{}{}", step.describe(), plan.describe_restart());
+    let command = step.format_command(pods, &commands.cluster_options);
+    let advice =
+        if step.deletes_pods() { step.describe() } else { format!("{}{}", step.describe(), plan.describe_restart()) };
     workload.new_step(WorkloadRisk::UntilRestart, &advice, command.unwrap_or_default())
 }
 

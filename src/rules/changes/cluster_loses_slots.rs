@@ -19,7 +19,7 @@ rule! {
     /// The rule reports a change that lowers the `replicas` of a Redis Cluster. Scaling to 0 passes, and so does an operator's resource.
     ///
     /// `check --before` also reports the restart of a Cluster whose `nodes.conf` is deleted with the Pod, even for a cache. Each new
-    /// Pod then starts outside the Cluster, which has to be created again.
+    /// Pod then starts outside the Cluster, which has to be created again. This includes a `RedisCluster` without `nodeConfVolume`.
     ///
     /// The manifests don't show which nodes hold slots, or whether you have moved them already. So this rule never denies.
     ///

@@ -11,9 +11,9 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{
     AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
-    Scene, ServerChange, StartVariant, find_volume_shared_during_rollout,
+    Scene, ServerChange, StartVariant,
 };
-use crate::rules::transition::{DeployTool, Teardown};
+use crate::rules::transition::{DeployTool, PodReplacement, Teardown};
 use crate::rules::violation::Violation;
 
 rule! {
@@ -162,7 +162,7 @@ fn check_restart_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<
         PredictedDataOutcome::Loaded(_)
             if restarts
                 && scene.find_removal_of_old_workload().is_none()
-                && find_volume_shared_during_rollout(scene.workload()).is_some() =>
+                && scene.new_pod_shares_data_folder(PodReplacement::Rollout) =>
         {
             (
                 Severity::Medium,

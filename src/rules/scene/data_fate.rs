@@ -58,7 +58,17 @@ impl<'a> Scene<'a> {
 
     /// Returns true if a server stores no data that outlives its Pod.
     pub(super) fn keeps_no_files(&self, server: &Container) -> bool {
-        configured_persistence(server) == Some(Persistence::None) || self.list_data_locations(server).is_empty()
+        self.persistence_at_start(server) == Some(Persistence::None) || self.list_data_locations(server).is_empty()
+    }
+
+    /// `CONFIG SET` may have changed what the configuration says.
+    fn persistence_now(&self, server: &Container) -> Option<Persistence> {
+        self.workload().read_running_persistence(server).or(configured_persistence(server))
+    }
+
+    /// The running server stands in for a configuration that can't be read.
+    fn persistence_at_start(&self, server: &Container) -> Option<Persistence> {
+        configured_persistence(server).or_else(|| self.workload().read_running_persistence(server))
     }
 
     fn predict_data_outcome(
@@ -76,11 +86,12 @@ impl<'a> Scene<'a> {
         }
         let old_locations = old_scene.list_data_locations(old);
         let Some(old_location) = old_locations.first().cloned() else { return PredictedDataOutcome::NeverKept };
-        if configured_persistence(old) == Some(Persistence::None) {
+        let old_persistence = old_scene.persistence_now(old);
+        if old_persistence == Some(Persistence::None) {
             return PredictedDataOutcome::NeverKept;
         }
         let deletion = self.find_claim_deletion(old_scene, &old_location);
-        let outcome = self.predict_outcome_on_kept_volume(&old_locations, old_location, old, new);
+        let outcome = self.predict_outcome_on_kept_volume(&old_locations, old_location, old_persistence, old, new);
         match deletion {
             Some(deletion)
                 if deletion.is_certain()
@@ -98,6 +109,7 @@ impl<'a> Scene<'a> {
         &self,
         old_locations: &[DataLocation],
         old_location: DataLocation,
+        old_persistence: Option<Persistence>,
         old: &Container,
         new: Option<&Container>,
     ) -> PredictedDataOutcome {
@@ -111,7 +123,7 @@ impl<'a> Scene<'a> {
         else {
             return PredictedDataOutcome::LeftBehind { from: old_location, to: new_locations.into_iter().next() };
         };
-        match (configured_persistence(old), configured_persistence(new)) {
+        match (old_persistence, self.persistence_at_start(new)) {
             (None, _) | (_, None) => PredictedDataOutcome::VolumeKept(location),
             (Some(Persistence::Aof), Some(Persistence::Rdb | Persistence::None)) => {
                 PredictedDataOutcome::AofIgnored(location)

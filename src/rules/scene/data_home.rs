@@ -5,11 +5,12 @@ use std::fmt;
 use serde_json::Value;
 
 use super::lists::Scene;
+use super::mounts::find_mount_containing_path;
 use crate::kubernetes::{
     ObjectRef, array_at, json, may_be_same_namespace, strip_defaults_and_normalize_for_comparison, text_at,
 };
 use crate::rules::transition::Relocation;
-use crate::workload::{Container, Fact, clean_absolute_path, clean_path_in_volume, mount_path};
+use crate::workload::{Container, Fact, clean_absolute_path, clean_path_in_volume, mount_path, path_below, sub_path};
 
 /// The keys of a `volumes` entry that are no persistent source: `name`, and the sources that are deleted with the Pod.
 const NON_DURABLE_VOLUME_KEYS: [&str; 8] =
@@ -95,6 +96,9 @@ impl Scene<'_> {
                 let folder = Some(clean_path_in_volume(&format!("{per_pod}/{folder}")).into_owned());
                 locations.extend(self.find_durable_volume(&volume.name).map(|volume| DataLocation { volume, folder }));
             }
+            _ if let Some(directory) = self.workload().read_running_directory(server) => {
+                locations.extend(self.locate_directory(server, directory));
+            }
             Some(Fact::Unknown(_)) | None => {
                 for mount in array_at(self.container_json(server), "/volumeMounts") {
                     let Some(volume) = self.find_durable_volume(text_at(mount, "/name")) else { continue };
@@ -107,6 +111,19 @@ impl Scene<'_> {
             }
         }
         locations
+    }
+
+    fn locate_directory(&self, server: &Container, directory: &str) -> Option<DataLocation> {
+        let (_, mount) = find_mount_containing_path(self.container_json(server), directory)?;
+        let volume = self.find_durable_volume(text_at(mount, "/name"))?;
+        // A `subPathExpr` may give the next Pod another folder.
+        let folder = match path_below(&mount_path(mount), directory) {
+            Some(rest) if text_at(mount, "/subPathExpr").is_empty() => {
+                Some(clean_path_in_volume(&format!("{}/{rest}", sub_path(mount))).into_owned())
+            }
+            _ => None,
+        };
+        Some(DataLocation { volume, folder })
     }
 
     fn find_durable_volume(&self, volume_name: &str) -> Option<DurableVolume> {

@@ -87,7 +87,6 @@ pub(crate) use self::readability::{DataCompatibility, new_release_refuses_old_rd
 pub(crate) use self::refusals::RemovalCause;
 pub(crate) use self::replication::{StartupRole, has_persistence_disabled};
 pub(crate) use self::restart::AllPodsStopCause;
-pub(crate) use self::restart::find_volume_shared_during_rollout;
 pub(crate) use self::routes::ConnectionBlocker;
 pub(crate) use self::script_text::ScriptText;
 pub(crate) use self::scripts::CommandScope;

@@ -1,4 +1,4 @@
-//! Detects the changes that stop all Pods of a workload at once, so that no Pod can take over from another.
+//! What Kubernetes does when it replaces the Pods of a workload: whether they stop at once, or overlap with new ones.
 
 use std::fmt;
 
@@ -7,7 +7,9 @@ use serde_json::Value;
 use super::lists::Scene;
 use super::refusals::RemovalCause;
 use super::replication::StartupRole;
-use crate::workload::{Claim, Persistence, Strategy, Topology, Volume, VolumeSource, Workload};
+use crate::operators::OperatorFeature;
+use crate::rules::transition::PodReplacement;
+use crate::workload::{Claim, Strategy, Topology, VolumeSource};
 
 /// The reason why a change stops all Pods at once instead of one by one.
 #[derive(Debug, Clone)]
@@ -29,6 +31,11 @@ impl fmt::Display for AllPodsStopCause {
 }
 
 impl Scene<'_> {
+    /// Returns `None` if the controller leaves the Pods running, and at admission.
+    pub(crate) fn pod_replacement(&self) -> Option<PodReplacement> {
+        self.deployment_facts_of_change()?.replacement
+    }
+
     /// Returns true if a change of the files replaces the running Pods of a workload that stays.
     pub(crate) fn restarts_pods_in_place(&self) -> bool {
         let (Some(before), Some(transition)) = (self.before, self.deployment_facts_of_change()) else { return false };
@@ -38,7 +45,7 @@ impl Scene<'_> {
         let is_recreated = || self.find_removal_of_old_workload().is_some_and(|removal| removal.is_certain());
         has_pods
             && self.is_workload_updated_in_place()
-            && (transition.rolls_out || old_start != new_start || is_recreated())
+            && (transition.replacement.is_some() || old_start != new_start || is_recreated())
     }
 
     /// Returns true if the Pods restart one by one, and a replica may take over from a master that keeps no files.
@@ -64,7 +71,9 @@ impl Scene<'_> {
         }
         match self.find_removal_of_old_workload() {
             Some(removal) if removal.is_certain() => Some(AllPodsStopCause::Removal(removal)),
-            _ if transition.rolls_out => find_all_pods_stop_in_strategy(&self.object()["spec"], pods),
+            _ if transition.replacement == Some(PodReplacement::Rollout) => {
+                find_all_pods_stop_in_strategy(&self.object()["spec"], pods)
+            }
             _ => None,
         }
     }
@@ -81,17 +90,41 @@ impl Scene<'_> {
 
     /// Returns true if a change replaces the Pods of a Redis Cluster, and each Pod loses its `nodes.conf`.
     pub(crate) fn rollout_loses_cluster_membership(&self) -> bool {
-        let rolls_out = self.is_workload_updated_in_place()
-            && self.deployment_facts_of_change().is_some_and(|transition| transition.rolls_out);
-        if !rolls_out || self.workload().topology != Topology::Cluster || self.workload().replicas.value() == Some(&0) {
+        let is_replaced = self.is_workload_updated_in_place() && self.pod_replacement().is_some();
+        if !is_replaced || self.workload().topology != Topology::Cluster || self.workload().replicas.value() == Some(&0)
+        {
             return false;
         }
         let Some(old) = self.scene_before_change().filter(|old| old.workload().replicas.value() != Some(&0)) else {
             return false;
         };
+        if let Some(component) = self.before.and_then(|before| before.component) {
+            return old.with_operator_component(component).is_operator_feature_off(OperatorFeature::NodesFileClaim)
+                || self.is_operator_feature_off(OperatorFeature::NodesFileClaim);
+        }
         // A script in the new version of the workload may join the new nodes to the Cluster again.
         old.find_nodes_conf_without_rejoin().is_some_and(|file| file.is_lost_with_pod)
             && self.scripts_lack_cluster_join_commands()
+    }
+
+    /// Returns true if a new Pod may start on the volume with the data while the old Pod still uses it.
+    pub(crate) fn new_pod_shares_data_folder(&self, replacement: PodReplacement) -> bool {
+        let workload = self.workload();
+        let overlaps = match (workload.object.kind.as_str(), replacement) {
+            ("StatefulSet" | "Pod", _) => false,
+            ("DaemonSet", _) => daemon_set_surges(&self.object()["spec"]["updateStrategy"]),
+            // `Recreate` orders only a rollout. A ReplicaSet replaces a deleted Pod at once.
+            (_, PodReplacement::Deletion) => true,
+            (_, PodReplacement::Rollout) => matches!(workload.strategy, Some(Strategy::Rolling { .. })),
+        };
+        overlaps
+            && workload.servers().any(|server| {
+                let volume = server.storage.as_ref().and_then(|storage| storage.volume.value());
+                match volume.map(|volume| &volume.source) {
+                    Some(VolumeSource::Claim(_, claim)) if claim.value().is_some_and(Claim::is_exclusive) => true,
+                    _ => !self.keeps_no_files(server) && volume.is_none_or(|volume| !volume.is_split),
+                }
+            })
     }
 
     /// Returns true if the workload contains both the master and the replicas that would take over in a failover.
@@ -101,19 +134,10 @@ impl Scene<'_> {
     }
 }
 
-/// Finds the volume on which a rolling update starts a server while the old one still uses it.
-pub(crate) fn find_volume_shared_during_rollout(workload: &Workload) -> Option<&Volume> {
-    let Some(Strategy::Rolling { .. }) = workload.strategy else { return None };
-    workload.servers().find_map(|server| {
-        let volume = server.storage.as_ref()?.volume.value()?;
-        let saves = server.config.as_ref()?.persistence.value() != Some(&Persistence::None);
-        let is_overlapped = match &volume.source {
-            VolumeSource::Claim(_, claim) if claim.value().is_some_and(Claim::is_exclusive) => true,
-            VolumeSource::Claim(..) | VolumeSource::HostPath => saves && !volume.is_split,
-            _ => false,
-        };
-        is_overlapped.then_some(volume)
-    })
+/// A DaemonSet that may surge does not wait for the old Pod, also after a deletion.
+fn daemon_set_surges(strategy: &Value) -> bool {
+    let surge = &strategy["rollingUpdate"]["maxSurge"];
+    strategy["type"] != "OnDelete" && (surge.as_u64() > Some(0) || surge.as_str().is_some_and(|share| share != "0%"))
 }
 
 fn find_all_pods_stop_in_strategy(spec: &Value, pod_count: u64) -> Option<AllPodsStopCause> {

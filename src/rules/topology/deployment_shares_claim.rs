@@ -8,11 +8,10 @@ use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
-use crate::rules::scene::find_volume_shared_during_rollout;
 use crate::rules::step::AdviceStep;
 use crate::rules::topology::servers_share_claim::find_data_claim_shared_by_all_pods;
 use crate::rules::violation::Violation;
-use crate::workload::{Strategy, VolumeSource, Workload};
+use crate::workload::{Persistence, Strategy, VolumeSource, Workload};
 
 rule! {
     /// A Deployment's rollout puts two servers on one claim
@@ -126,8 +125,11 @@ impl ModelRule for DeploymentSharesClaim {
 }
 
 fn check_host_path_shared_during_rollout(workload: &Workload, has_max_surge: bool) -> Option<Violation> {
-    let volume =
-        find_volume_shared_during_rollout(workload).filter(|volume| matches!(volume.source, VolumeSource::HostPath))?;
+    let volume = workload.servers().find_map(|server| {
+        let volume = server.storage.as_ref()?.volume.value()?;
+        let saves = server.config.as_ref()?.persistence.value() != Some(&Persistence::None);
+        (saves && !volume.is_split && matches!(volume.source, VolumeSource::HostPath)).then_some(volume)
+    })?;
     workload.replicas.value().filter(|replicas| **replicas == 1)?;
     let (severity, consequence) = if has_max_surge {
         (Severity::Medium, "has it: two servers write")

@@ -2,6 +2,7 @@
 
 mod adopt;
 mod audit;
+mod audit_steps;
 mod bad_moments;
 mod brief;
 mod cases;
