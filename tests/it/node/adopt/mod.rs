@@ -2,6 +2,7 @@
 
 mod effects;
 mod fixed;
+mod forecasts;
 mod kills;
 mod lasting;
 mod logins;
