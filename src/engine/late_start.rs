@@ -6,7 +6,7 @@ use super::adoption::may_give_pods_maxmemory;
 use super::resource::{expand_components, find_component};
 use crate::kubernetes::{Inventory, json};
 use crate::operators::{Component, LateDelivery, find_operator_of_resource, find_owning_operator_resource};
-use crate::patch::start_file::StartFilePlan;
+use crate::patch::start_file::{StartFilePlan, has_reader};
 use crate::policy::{Policies, Policy};
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -21,6 +21,8 @@ pub(crate) struct LateStart {
     pub(crate) reaches_new_pods: bool,
     /// True if the operator is known to send the resource's maxmemory to each server that lacks it.
     pub(crate) is_sent_later: bool,
+    /// The operator's feature gate, if the servers read no file at their start because it is off.
+    pub(crate) missing_gate: Option<&'static str>,
 }
 
 impl LateStart {
@@ -46,14 +48,16 @@ impl LateStart {
             return None;
         }
         let template = json::at(inventory.object(&model.object).found().unwrap_or(&component.object), "/spec/template");
-        let has_place = match delivery.file.as_ref().zip(template) {
-            Some((file, template)) => StartFilePlan::new(template, &server.name, file).is_some(),
-            None => true,
-        };
+        let (mut has_place, mut missing_gate) = (true, None);
+        if let Some((file, template)) = delivery.file.as_ref().zip(template) {
+            has_place = StartFilePlan::new(template, &server.name, file).is_some();
+            missing_gate = (!has_reader(template, &server.name, file)).then_some(file.gate);
+        }
         Some(Self {
             delivery: Some(delivery),
             reaches_new_pods: has_place && may_give_pods_maxmemory(policies, policy, resource),
             is_sent_later: operator.resends_live_fields(resource) && !model.servers().any(has_no_maxmemory),
+            missing_gate,
         })
     }
 
@@ -64,6 +68,6 @@ impl LateStart {
             return None;
         }
         let reaches_new_pods = may_give_pods_maxmemory(policies, policy, object);
-        Some(Self { delivery: None, reaches_new_pods, is_sent_later: false })
+        Some(Self { delivery: None, reaches_new_pods, is_sent_later: false, missing_gate: None })
     }
 }

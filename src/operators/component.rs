@@ -67,6 +67,8 @@ pub(super) struct ComponentFacts {
     pub(super) placeholder_needs: Option<Needs>,
     /// True if the servers have no maxmemory unless the operator runs with a feature gate, which may be on.
     pub(super) has_maxmemory_only_by_gate: bool,
+    /// The bytes of the owner's maxmemory, if it is in a file that the servers read only with that gate.
+    pub(super) maxmemory_in_gated_file: Option<u64>,
     /// The JSON pointer to the first line in the resource's list of directives that `CONFIG SET` refuses; `None` if
     /// none is refused. The operator sends no later line.
     pub(super) refused_line: Option<Pointer>,
@@ -183,6 +185,10 @@ impl Component {
 
     pub(crate) fn has_maxmemory_only_by_gate(&self) -> bool {
         self.facts.has_maxmemory_only_by_gate
+    }
+
+    pub(crate) fn maxmemory_in_gated_file(&self) -> Option<u64> {
+        self.facts.maxmemory_in_gated_file
     }
 
     /// Returns the name of the server or Sentinel container.

@@ -11,7 +11,10 @@ use crate::workload::{START_ANNOTATION, clean_absolute_path, mount_path, path_be
 
 const VOLUME: &str = "plimsoll-start";
 const FOLDER: &str = "/plimsoll-start";
+const NAME: &str = "start.conf";
 const PATH: &str = "/plimsoll-start/start.conf";
+/// No Pod has this annotation, so its file is empty.
+const UNSET_ANNOTATION: &str = "plimsoll.dev/unset";
 
 /// A start file that fits one Pod.
 pub(crate) struct StartFilePlan {
@@ -20,6 +23,13 @@ pub(crate) struct StartFilePlan {
     containers: Vec<Pointer>,
     /// The line that includes the owner's file; `None` if the Pod has no such file.
     include: Option<String>,
+    /// The owner's file, if the volume of the start file has to show it.
+    copy: Option<ConfigMapKey>,
+}
+
+struct ConfigMapKey {
+    config_map: String,
+    key: String,
 }
 
 impl StartFilePlan {
@@ -29,11 +39,12 @@ impl StartFilePlan {
         let server_at = find_container(pod, "/spec/containers", server_name)?;
         let init_at = find_container(pod, "/spec/initContainers", file.init_container);
         let image = text_at(server_at.find(pod)?, "/image");
-        if init_at.is_none() && !image.contains(file.image) {
+        if !has_reader(pod, server_name, file) {
             return None;
         }
         let writer = init_at.as_ref().unwrap_or(&server_at).find(pod)?;
         let path = read_path(writer, file)?;
+        let mut copy = None;
         let include = if path == PATH {
             // The webhook is called a second time.
             let text = string_in_map(pod, "/metadata/annotations", START_ANNOTATION)?;
@@ -44,18 +55,38 @@ impl StartFilePlan {
                 // A plain `include` would stop the server if the file is missing.
                 _ if Server::of_image(image).certainly_supports_include_globs() => Some(format_glob_include(path)?),
                 (false, false) => None,
-                (true, _) => return None,
+                (true, _) => {
+                    copy = find_config_map_key(pod, writer, path);
+                    Some(format!("include {FOLDER}/{}", copy.as_ref()?.key))
+                }
             }
         };
-        Some(Self { variable: file.variable, containers: init_at.into_iter().chain([server_at]).collect(), include })
+        let containers = init_at.into_iter().chain([server_at]).collect();
+        Some(Self { variable: file.variable, containers, include, copy })
+    }
+
+    fn build_volume(&self) -> Value {
+        let show = |path: &str, annotation: &str| {
+            let source = json!({"fieldPath": format!("metadata.annotations['{annotation}']")});
+            json!({"items": [{"path": path, "fieldRef": source}]})
+        };
+        let start = show(NAME, START_ANNOTATION);
+        let Some(ConfigMapKey { config_map, key }) = &self.copy else {
+            return json!({"name": VOLUME, "downwardAPI": start});
+        };
+        // A later source replaces the file of an earlier one. So the included file exists even if the key is removed.
+        let sources = json!([
+            {"downwardAPI": show(key, UNSET_ANNOTATION)},
+            {"configMap": {"name": config_map, "optional": true}},
+            {"downwardAPI": start},
+        ]);
+        json!({"name": VOLUME, "projected": {"sources": sources}})
     }
 
     /// Writes the file, with these lines before the owner's.
     pub(crate) fn write(&self, pod: &mut Value, lines: &[String]) -> Result<(), TreeError> {
         record_start_lines(pod, &[lines, self.include.as_slice()].concat())?;
-        let source = json!({"fieldPath": format!("metadata.annotations['{START_ANNOTATION}']")});
-        let volume = json!({"name": VOLUME, "downwardAPI": {"items": [{"path": "start.conf", "fieldRef": source}]}});
-        add_unless_named(pod, &Pointer::new("/spec/volumes"), volume)?;
+        add_unless_named(pod, &Pointer::new("/spec/volumes"), self.build_volume())?;
         for container in &self.containers {
             let mount = json!({"name": VOLUME, "mountPath": FOLDER, "readOnly": true});
             add_unless_named(pod, &container.key("volumeMounts"), mount)?;
@@ -79,6 +110,30 @@ pub(crate) fn record_start_lines(pod: &mut Value, lines: &[String]) -> Result<()
 pub(crate) fn has_operators_maxmemory(pod: &Value, file: &StartFile) -> bool {
     let init = array_at(pod, "/spec/initContainers").iter().find(|container| container["name"] == file.init_container);
     init.is_some_and(|init| array_at(init, "/env").iter().any(|entry| entry["name"] == file.maxmemory_variable))
+}
+
+/// Returns false if neither the operator's init container nor the server's entrypoint would include a file.
+pub(crate) fn has_reader(pod: &Value, server_name: &str, file: &StartFile) -> bool {
+    let server = array_at(pod, "/spec/containers").iter().find(|container| container["name"] == server_name);
+    find_container(pod, "/spec/initContainers", file.init_container).is_some()
+        || server.is_some_and(|server| file.may_be_read_by_image(text_at(server, "/image")))
+}
+
+/// Finds the source of the file at `path`, if only the mount of a whole ConfigMap can have it.
+fn find_config_map_key(pod: &Value, container: &Value, path: &str) -> Option<ConfigMapKey> {
+    let path = clean_absolute_path(path);
+    let mut mounts = Vec::new();
+    for mount in array_at(container, "/volumeMounts") {
+        mounts.extend(path_below(&mount_path(mount), &path).map(|key| (mount, key)));
+    }
+    // The operator's own volume may be mounted further up, and the deepest mount hides the others.
+    let (mount, key) = mounts.into_iter().min_by_key(|(_, key)| key.len())?;
+    let volume = array_at(pod, "/spec/volumes").iter().find(|volume| volume["name"] == mount["name"])?;
+    let config_map = volume["configMap"]["name"].as_str()?;
+    let is_whole = array_at(volume, "/configMap/items").is_empty()
+        && ["/subPath", "/subPathExpr"].iter().all(|field| text_at(mount, field).is_empty());
+    let is_key = !["", NAME].contains(&key) && !key.contains('/') && !key.starts_with("..");
+    (is_whole && is_key).then(|| ConfigMapKey { config_map: config_map.to_owned(), key: key.to_owned() })
 }
 
 fn find_container(pod: &Value, list: &str, name: &str) -> Option<Pointer> {
@@ -129,7 +184,9 @@ mod tests {
         init_container: "init",
         maxmemory_variable: "MAX",
         image: "opstree/redis",
+        gate: "",
         cost_without: "",
+        cost_without_reader: "",
     };
 
     /// Returns the text of the start file of a Pod with this server; `None` if it gets none.
@@ -162,9 +219,14 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_may_lack_globs_gets_a_file_only_if_its_owner_has_none() {
+    fn a_server_that_may_lack_globs_includes_only_a_file_that_always_exists() {
         for tag in ["v6.2.5", "latest"] {
-            assert_eq!(write(tag, &mounting("own"), &[]), None);
+            assert_eq!(
+                write(tag, &mounting("own"), &[]).unwrap(),
+                "maxmemory 96mb\ninclude /plimsoll-start/own.conf\n"
+            );
+            let part = json!({"volumeMounts": [{"name": "own", "mountPath": "/conf/own.conf", "subPath": "a"}]});
+            assert_eq!(write(tag, &part, &[]), None);
             assert_eq!(write(tag, &mounting("empty"), &[]), None);
             assert_eq!(write(tag, &json!({}), &[]).unwrap(), "maxmemory 96mb\n");
         }
@@ -177,6 +239,8 @@ mod tests {
             json!({"env": [{"name": "FILE", "value": "/a b/$(C)"}]}),
             json!({"envFrom": [{"secretRef": {"name": "a"}}]}),
             json!({"image": "redis:7.4"}),
+            json!({"image": "redis"}),
+            json!({"image": "registry.example.com/mirror/redis:7.4"}),
         ] {
             assert_eq!(write("v7.0.15", &server, &[]), None, "{server}");
         }

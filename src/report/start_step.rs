@@ -38,6 +38,11 @@ impl StartStep {
     }
 
     pub(crate) fn describe(&self) -> String {
+        if let Some(gate) = self.late_start.missing_gate {
+            return format!(
+                "its image reads no file at its start, so use the operator's own image, or run the operator with its gate {gate}"
+            );
+        }
         match (self.late_start.delivery, self.late_start.reaches_new_pods) {
             (Some(_), true) => {
                 "roll it out, so that the webhook gives its Pods their maxmemory at each start".to_owned()

@@ -10,7 +10,7 @@ use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, OperatorComponent, Resource};
 use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
 use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
-use crate::patch::start_file::StartFilePlan;
+use crate::patch::start_file::{StartFilePlan, has_reader};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{self, ALSO_HERE, Door, Edit, FixSideEffect, ResourceFix, Violation, ViolationRemark};
 
@@ -103,6 +103,8 @@ impl Assessor<'_, '_> {
         let template = json::at(&component.object, "/spec/template")?;
         if field.directive_name_or_path_in_block() != MAXMEMORY {
             None
+        } else if !has_reader(template, component.redis_container_name(), file) {
+            Some(file.cost_without_reader)
         } else if StartFilePlan::new(template, component.redis_container_name(), file).is_none() {
             Some(file.cost_without)
         } else {

@@ -12,7 +12,7 @@ use crate::operators::live_config::{self, ConfigSetLine, MAX_LINES};
 use crate::operators::note::FieldNote;
 use crate::operators::resource::OperatorResource;
 use crate::operators::switch::OperatorFeature;
-use crate::workload::{clean_absolute_path, item_path, mount_path, path_below};
+use crate::workload::{clean_absolute_path, is_known_server_or_sentinel_image, item_path, mount_path, path_below};
 
 pub(super) const MAXMEMORY_PERCENT_POINTER: &str = "/spec/redisConfig/maxMemoryPercentOfLimit";
 pub(super) const GATE: &str = "GenerateConfigInInitContainer";
@@ -26,8 +26,10 @@ pub(super) const START_FILE: StartFile = StartFile {
     default_path: "/etc/redis/external.conf.d/redis-additional.conf",
     init_container: "init-config",
     maxmemory_variable: "REDIS_MAX_MEMORY",
-    image: "opstree/redis",
+    image: "opstree",
+    gate: GATE,
     cost_without: "a server starts without maxmemory, unless you set it in additionalRedisConfig too",
+    cost_without_reader: "a server starts without maxmemory, unless the gate GenerateConfigInInitContainer is on",
 };
 
 /// The state of the operator's feature gate `GenerateConfigInInitContainer`, which the resource does not show.
@@ -54,8 +56,9 @@ impl InitContainerConfigGate {
     }
 
     /// Returns true if the feature gate may change the configuration of this resource's servers.
-    pub(super) fn can_affect_server_config(resource: &OperatorResource) -> bool {
+    pub(super) fn can_affect_server_config(resource: &OperatorResource, sets: &[StatefulSetLayout]) -> bool {
         resource.has_non_empty_value_at(MAXMEMORY_PERCENT_POINTER)
+            || sets.iter().any(|set| find_file_read_only_with_gate(resource, set).is_some())
             || find_index_of_user_mount_with_additional_config(resource).is_some()
     }
 
@@ -65,6 +68,18 @@ impl InitContainerConfigGate {
         additional_config_file_path(resource) != START_FILE.default_path
             && find_index_of_user_mount_with_additional_config(resource).is_some()
     }
+}
+
+/// Returns true for a public image, whose entrypoint knows nothing of the operator's files.
+fn has_other_entrypoint(resource: &OperatorResource) -> bool {
+    let image = resource.text_at("/spec/kubernetesConfig/image");
+    is_known_server_or_sentinel_image(image) && !START_FILE.may_be_read_by_image(image)
+}
+
+/// Returns the pointer to `additionalRedisConfig` if it is set, and only the operator's init container would include it.
+pub(super) fn find_file_read_only_with_gate(resource: &OperatorResource, set: &StatefulSetLayout) -> Option<String> {
+    let field = format!("{}/redisConfig/additionalRedisConfig", set.block);
+    (resource.has_non_empty_value_at(&field) && has_other_entrypoint(resource)).then_some(field)
 }
 
 /// Adds the server's command, configuration files and data volume.
@@ -110,13 +125,17 @@ pub(super) fn add_server_command_config_and_storage(
     {
         lines.push(ConfigFileLine::from_resource_field(format!("maxmemory {bytes}"), MAXMEMORY_PERCENT_POINTER));
     }
-    lines.extend(mount_and_include_additional_config(draft, set, notes));
+    match find_file_read_only_with_gate(resource, set) {
+        Some(field) if gate == InitContainerConfigGate::Off => notes.push(note_on_file_without_reader(&field)),
+        _ => lines.extend(mount_and_include_additional_config(draft, set, notes)),
+    }
     add_volumes_from_storage_spec(draft);
     draft.append_items_from_resource_list(&format!("{CONTAINER}/volumeMounts"), MOUNTS);
     // With the operator's feature gate on, an init container looks for `redis-additional.conf`. That container lacks
     // the user's mounts, so a file from such a mount is included only with the gate off.
     if let Some(index) = find_index_of_user_mount_with_additional_config(resource)
         && gate == InitContainerConfigGate::Off
+        && !has_other_entrypoint(resource)
     {
         let line = format!("include {}", additional_config_file_path(resource));
         lines.push(ConfigFileLine::from_resource_field(line, &format!("{MOUNTS}/{index}")));
@@ -129,6 +148,11 @@ pub(super) fn add_server_command_config_and_storage(
     draft.generate_and_mount_config_map(&format!("{}-operator-config", set.name), ("/operator", "redis.conf"), &lines);
     add_password_from_secret_or_env(draft);
     apply_dynamic_config_and_note_ignored_lines(draft, notes);
+}
+
+fn note_on_file_without_reader(field: &str) -> FieldNote {
+    let why = format!("has no effect: this image reads no file while the operator runs without its gate {GATE}");
+    FieldNote::for_ignored_field(field, &why, "turn that gate on, or move the directives to dynamicConfig")
 }
 
 /// Returns the configuration lines of a Cluster node. Records a missing feature in `draft` if no volume keeps the

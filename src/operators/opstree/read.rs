@@ -27,7 +27,7 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
         Vec::new()
     };
     // The child StatefulSets are looked up only if the feature gate can affect the configuration.
-    let gate = if InitContainerConfigGate::can_affect_server_config(resource) {
+    let gate = if InitContainerConfigGate::can_affect_server_config(resource, &sets) {
         let presumed = InitContainerConfigGate::is_presumed_off(resource).then_some(InitContainerConfigGate::Off);
         InitContainerConfigGate::detect_from_child_statefulsets(resource, &sets).or(presumed)
     } else {
@@ -37,10 +37,13 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let mut components = Vec::new();
     let mut has_limit = false;
     for set in &sets {
-        let mut draft = build_server_draft(resource, set, gate.unwrap_or(InitContainerConfigGate::Off), &mut notes);
+        // A file that may be read counts as read, so that nothing is denied for lack of its directives.
+        let gated_file = config::find_file_read_only_with_gate(resource, set);
+        let presumed = if gated_file.is_some() { InitContainerConfigGate::On } else { InitContainerConfigGate::Off };
+        let mut draft = build_server_draft(resource, set, gate.unwrap_or(presumed), &mut notes);
         has_limit |= draft.value_at(&format!("{CONTAINER}/resources/limits/memory")).is_some();
         if gate.is_none() {
-            make_gate_dependent_directives_unknown(&mut draft, set);
+            make_gate_dependent_directives_unknown(&mut draft, set, gated_file.as_deref());
         }
         if gate != Some(InitContainerConfigGate::Off) && resource.has_non_empty_value_at(MAXMEMORY_PERCENT_POINTER) {
             let without_gate = read_server_config(resource, set, InitContainerConfigGate::Off);
@@ -116,16 +119,32 @@ fn read_server_config(
 }
 
 /// Marks `maxmemory` and `maxmemory-policy` as unknown if their values depend on the operator's feature gate.
-fn make_gate_dependent_directives_unknown(draft: &mut ComponentDraft, layout: &StatefulSetLayout) {
+fn make_gate_dependent_directives_unknown(
+    draft: &mut ComponentDraft,
+    layout: &StatefulSetLayout,
+    gated_file: Option<&str>,
+) {
     let resource = draft.resource;
     let [off, on] = [InitContainerConfigGate::Off, InitContainerConfigGate::On]
         .map(|gate| read_server_config(resource, layout, gate));
     let (Some(off), Some(on)) = (off, on) else { return };
+    // A percentage comes from the operator's own ConfigMap.
+    if let Some((field, setting)) = gated_file.zip(on.maxmemory.value())
+        && off.maxmemory.is_unset()
+        && setting.value > 0
+        && setting.origin.object.name == resource.text_at(field)
+    {
+        draft.facts.maxmemory_in_gated_file = Some(setting.value);
+    }
     for name in ["maxmemory", "maxmemory-policy"] {
         let (off, on) = (off.directive(name), on.directive(name));
         let value = |fact: &Fact<Setting<String>>| fact.value().map(|setting| setting.value.clone());
         if off.is_known() && value(&off) != value(&on) {
-            let field = if on.is_unset() { "/spec/storage/volumeMount" } else { MAXMEMORY_PERCENT_POINTER };
+            let field = if on.is_unset() {
+                "/spec/storage/volumeMount"
+            } else {
+                gated_file.unwrap_or(MAXMEMORY_PERCENT_POINTER)
+            };
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), format!("--{name}"), field);
             draft.push_item_derived_from_field(&format!("{CONTAINER}/args"), "${DEPENDS_ON_GATE}", field);
             draft.facts.placeholder_needs = Some(

@@ -101,7 +101,7 @@ impl SceneRule for MaxmemoryMissing {
             let Some(config) = &server.config else { continue };
             let place = match &config.maxmemory {
                 Fact::Set(setting) if setting.value > 0 => {
-                    findings.extend(Self::bound_by_asked_share(scene, server));
+                    findings.extend(Self::bound_without_operator_gate(scene, server));
                     continue;
                 }
                 Fact::Set(setting) => setting.origin.clone(),
@@ -109,7 +109,7 @@ impl SceneRule for MaxmemoryMissing {
                 // The engine reports the missing input separately.
                 Fact::Unknown(_) => {
                     findings.extend(Self::bound_before_unread_flags(scene, server));
-                    findings.extend(Self::bound_by_asked_share(scene, server));
+                    findings.extend(Self::bound_without_operator_gate(scene, server));
                     continue;
                 }
             };
@@ -158,20 +158,27 @@ impl MaxmemoryMissing {
         Some(finding)
     }
 
-    /// Gives a server the share of its limit that its resource asks for, which the operator ignores by default.
-    fn bound_by_asked_share(scene: &Scene, server: &Container) -> Option<Violation> {
+    /// Gives a server the maxmemory or the share of its limit that its resource asks for, and the operator ignores by
+    /// default.
+    fn bound_without_operator_gate(scene: &Scene, server: &Container) -> Option<Violation> {
         let (context, workload) = (scene.context(), scene.workload());
-        context.derivation.asked_share()?;
         let may_write =
             context.lifecycle == Lifecycle::Creating || context.owned.contains(&server.name, size::MAXMEMORY);
-        if context.door != Door::Admission || !may_write || !scene.has_maxmemory_only_by_operator_gate() {
+        if context.door != Door::Admission || !may_write {
             return None;
         }
+        let fix = if let Some(bytes) = scene.find_maxmemory_in_gated_file() {
+            let value = DirectiveValue::from(size::format_redis_size(bytes)).because("as in your file".to_owned());
+            Fix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new())
+        } else if context.derivation.asked_share().is_some() && scene.has_maxmemory_only_by_operator_gate() {
+            suggest_derived_maxmemory(scene, server)
+        } else {
+            return None;
+        };
         let message = ViolationMessage::with_container_as_subject(
             &server.name,
             "has no maxmemory unless the operator's feature gate is on".to_owned(),
         );
-        let fix = suggest_derived_maxmemory(scene, server);
         let mut finding =
             Self::finding(workload, &server.name, workload.place(server.at.clone()), message).with_fix(fix);
         finding.is_never_denied = true;

@@ -38,6 +38,11 @@ impl Scene<'_> {
         self.component.is_some_and(crate::operators::Component::has_maxmemory_only_by_gate)
     }
 
+    /// Returns the bytes of the owner's maxmemory, if the servers read it only with the operator's feature gate.
+    pub(crate) fn find_maxmemory_in_gated_file(&self) -> Option<u64> {
+        self.component?.maxmemory_in_gated_file()
+    }
+
     /// Returns true if the operator may copy an annotation of its resource into the Pod template.
     pub(crate) fn operator_may_copy_annotations_to_pods(&self) -> bool {
         let operator = self.component.and_then(|component| find_operator_of_resource(&component.resource));

@@ -370,7 +370,50 @@ fn a_resource_whose_pods_can_get_no_start_value_is_told_so() {
     let resource = opstree("Redis", own_file);
     assert!(!shop().with(&config).create(&resource).warnings.contains("starts without maxmemory"));
     let old = edited(&resource, "spec: {kubernetesConfig: {image: 'quay.io/opstree/redis:v6.2.5'}}");
-    shop().with(&config).create(&old).warns("a server starts without maxmemory");
+    assert!(!shop().with(&config).create(&old).warnings.contains("starts without maxmemory"));
+    let from_secret = "spec: {env: [{name: EXTERNAL_CONFIG_FILE, valueFrom: {secretKeyRef: {name: a, key: b}}}]}";
+    shop().create(&opstree("Redis", from_secret)).warns("a server starts without maxmemory");
+}
+
+#[test]
+fn a_mirror_and_a_moving_tag_get_a_start_value_beside_the_owners_file() {
+    let resource = sending("maxmemory 100mb");
+    for image in
+        ["registry.example.com/mirror/redis:v7.2.6", "registry.example.com/cache", "quay.io/opstree/redis:latest"]
+    {
+        let mut child = made_by(&resource, "cart", &json!({"name": "cart", "image": image}));
+        assert_eq!(NewPod::admit(&shop(), &child, &[&resource]).start_lines()[0], "maxmemory 116mb", "{image}");
+
+        let spec = &mut child["spec"]["template"]["spec"];
+        spec["volumes"] = json!([{"name": "own", "configMap": {"name": "own"}}]);
+        spec["containers"][0]["volumeMounts"] = json!([{"name": "own", "mountPath": "/etc/redis/external.conf.d"}]);
+        let pod = NewPod::admit(&shop(), &child, &[&resource]);
+        assert_eq!(pod.start_lines(), ["maxmemory 116mb", "include /plimsoll-start/redis-additional.conf"], "{image}");
+        assert_eq!(pod.object["spec"]["volumes"][1]["projected"]["sources"][1]["configMap"]["name"], "own");
+    }
+}
+
+#[test]
+fn a_public_image_gets_the_maxmemory_of_a_file_that_it_reads_only_with_the_gate() {
+    let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own", "namespace": "shop"},
+        "data": {"redis-additional.conf": "maxmemory 55mb"}});
+    for image in ["redis:7.2.4", "docker.io/valkey/valkey:8.1.4"] {
+        let change =
+            json!({"spec": {"kubernetesConfig": {"image": image}, "redisConfig": {"additionalRedisConfig": "own"}}});
+        let resource = opstree("Redis", &change.to_string());
+        let created = shop().with(std::slice::from_ref(&config)).create(&resource);
+        assert!(created.at("/spec/redisConfig/dynamicConfig").to_string().contains("maxmemory 55mb"), "{created:?}");
+
+        let gate_off = made_by(&resource, "cart", &json!({"name": "cart", "image": image}));
+        let gate_on = edited(&gate_off, "spec: {template: {spec: {initContainers: [{name: init-config}]}}}");
+        for (child, is_unbounded) in [(gate_off, true), (gate_on, false)] {
+            let dump = json!({"apiVersion": "v1", "kind": "List", "items": [resource, config, child]});
+            let audit = piped(&["audit", "-A", "--from-dump", "-", "-o", "json"], dump.to_string()).json();
+            let findings = audit["findings"].to_string();
+            assert_eq!(findings.contains("runs a Redis server without maxmemory"), is_unbounded, "{findings}");
+            assert_eq!(findings.contains("reads no file while the operator runs without"), is_unbounded, "{findings}");
+        }
+    }
 }
 
 #[test]
