@@ -63,7 +63,7 @@ impl ValuesCommand {
                 continue;
             }
             unbounded.extend(given.unbounded.iter().map(|container| format!("container {container} of {name}")));
-            print_notes_on_adoption(given)?;
+            print_notes_on_values_of_pods(given)?;
             let Some(lines) =
                 extract_owned_resource_fields(&given.object).or_else(|| extract_owned_lines(&given.object))
             else {
@@ -108,8 +108,11 @@ impl ValuesCommand {
     }
 }
 
-fn print_notes_on_adoption(given: &GivenWorkload) -> Result<(), CliError> {
+fn print_notes_on_values_of_pods(given: &GivenWorkload) -> Result<(), CliError> {
     let name = &given.workload.object;
+    if let Some(place) = given.start_place {
+        print_yaml_comment(&format!("{name}: {}", MarkedWorkload::describe_reliance_on_webhook(place)))?;
+    }
     if !given.adopted.is_empty() {
         print_yaml_comment(&format!("{name}: it is adopted but not rolled out, so these lines restart it once"))?;
     }

@@ -28,7 +28,8 @@ impl WhyCommand {
         let mut marks = Marks { workloads: Vec::new() };
         let workloads = self.workload.read_selected_workloads()?;
         for given in &workloads.workloads {
-            marks.workloads.push(MarkedWorkload::read(&given.workload, &given.object).with_adopted(&given.adopted));
+            let marked = MarkedWorkload::read(&given.workload, &given.object).with_adopted(&given.adopted);
+            marks.workloads.push(MarkedWorkload { start_place: given.start_place, ..marked });
         }
         if marks.workloads.is_empty() {
             return Ok(ExitCode::from(EXIT_NO_WORKLOADS));

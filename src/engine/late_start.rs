@@ -5,11 +5,14 @@ use serde_json::Value;
 use super::adoption::may_give_pods_maxmemory;
 use super::resource::{expand_components, find_component};
 use crate::kubernetes::{Inventory, json};
-use crate::operators::{Component, LateDelivery, find_operator_of_resource, find_owning_operator_resource};
+use crate::operators::{
+    Component, LateDelivery, expand_into_components, find_operator_of_resource, find_owning_operator_resource,
+};
+use crate::patch::resource::read_entries_dropped_by_crd;
 use crate::patch::start_file::{StartFilePlan, has_reader};
 use crate::policy::{Policies, Policy};
-use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{Measurement, has_no_maxmemory};
 use crate::workload::{CustomResourceOwner, Workload};
 
 /// What can give the Pods of such a workload a maxmemory.
@@ -35,6 +38,37 @@ impl LateStart {
         model: &Workload,
         inventory: &dyn Inventory,
     ) -> Option<Self> {
+        let mut start = Self::under_any_policy(resource, component, model, inventory)?;
+        start.reaches_new_pods &= may_give_pods_maxmemory(policies, policy, resource);
+        Some(start)
+    }
+
+    /// Returns the place that needs the maxmemory before the webhook goes; `None` unless the servers of a known operator's
+    /// `resource` have one at their start only from the webhook.
+    pub(crate) fn find_place_to_replace_start_value(
+        resource: &Value,
+        inventory: &dyn Inventory,
+    ) -> Option<&'static str> {
+        let is_recorded =
+            Measurement::read_if_adopted(resource).is_some() || !read_entries_dropped_by_crd(resource).is_empty();
+        for component in expand_into_components(resource, inventory)?.components {
+            if let Some(model) = component.read_workload_model(inventory.into())
+                && (is_recorded || !model.servers().any(has_no_maxmemory))
+                && let Some(start) = Self::under_any_policy(resource, &component, &model, inventory)
+                && start.reaches_new_pods
+            {
+                return Some(start.delivery?.place_read_at_start);
+            }
+        }
+        None
+    }
+
+    fn under_any_policy(
+        resource: &Value,
+        component: &Component,
+        model: &Workload,
+        inventory: &dyn Inventory,
+    ) -> Option<Self> {
         let operator = find_operator_of_resource(&component.resource)?;
         let delivery = operator.late_delivery()?;
         let field = operator.find_live_field(resource, &component.name, MAXMEMORY)?;
@@ -55,7 +89,7 @@ impl LateStart {
         }
         Some(Self {
             delivery: Some(delivery),
-            reaches_new_pods: has_place && may_give_pods_maxmemory(policies, policy, resource),
+            reaches_new_pods: has_place,
             is_sent_later: operator.resends_live_fields(resource) && !model.servers().any(has_no_maxmemory),
             missing_gate,
         })

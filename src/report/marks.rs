@@ -25,6 +25,8 @@ pub(crate) struct MarkedWorkload {
     pub(crate) is_unreadable: bool,
     /// The values that Plimsoll wrote.
     pub(crate) values: Vec<MarkedValue>,
+    /// The place that has to get the maxmemory, if the Pods have one at their start only from the webhook.
+    pub(crate) start_place: Option<&'static str>,
 }
 
 /// One value that Plimsoll wrote. Text that may be a password is hidden.
@@ -61,7 +63,14 @@ impl MarkedWorkload {
             object: workload.object.clone(),
             is_unreadable: annotation.is_some() && applied.is_empty() && Record::of(object).is_none(),
             values: applied.iter().map(|applied| MarkedValue::new(workload, applied)).collect(),
+            start_place: None,
         }
+    }
+
+    pub(crate) fn describe_reliance_on_webhook(start_place: &str) -> String {
+        format!(
+            "only the webhook gives its Pods a maxmemory at their start; before an uninstall, write one into {start_place}"
+        )
     }
 
     /// Describes these values as those of an adoption, which the Pod template still lacks.

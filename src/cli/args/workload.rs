@@ -12,7 +12,7 @@ use super::cluster::{ClusterArgs, ConnectedCluster, block_on};
 use crate::cli::failure::CliError;
 use crate::cli::output::stderr;
 use crate::cluster::{ListScope, ReadError, item_of_list};
-use crate::engine::{MeasuredServer, PendingAdoption};
+use crate::engine::{LateStart, MeasuredServer, PendingAdoption, find_managing_owner_kind};
 use crate::kubernetes::{Inventory, Kind, Lookup, LookupRounds, ObjectRef, Seen, Snapshot, find_controller_owner};
 use crate::manifests::{ManifestDocument, Manifests};
 use crate::operators;
@@ -54,6 +54,8 @@ pub(crate) struct GivenWorkload {
     pub(crate) unbounded: Vec<String>,
     /// The containers whose adopted limit is not in `object`, because their measurement may no longer hold.
     pub(crate) unmeasured: Vec<String>,
+    /// The place that has to get the maxmemory, if the Pods have one at their start only from the webhook.
+    pub(crate) start_place: Option<&'static str>,
 }
 
 /// The workloads that the arguments select.
@@ -91,6 +93,7 @@ impl WorkloadArgs {
         } else {
             read_marked_workloads_from_files(&self.file)
         };
+        given.workloads.retain(|one| one.start_place.is_some() || is_workload_with_owned_values(&one.object));
         given.workloads.sort_by_cached_key(|GivenWorkload { workload, .. }| {
             (workload.object.namespace.clone(), workload.object.clone())
         });
@@ -128,7 +131,7 @@ impl WorkloadArgs {
             if let Some(workload) =
                 read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects))
             {
-                workloads.push(GivenWorkload::from_file(object, workload));
+                workloads.push(GivenWorkload::from_file(object, workload, &objects));
             }
         }
         workloads
@@ -157,14 +160,15 @@ impl WorkloadArgs {
     }
 }
 
-/// Lists the cluster's workloads that have owned values.
+/// Lists the cluster's workloads that may depend on the webhook.
 async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<GivenWorkloads, CliError> {
     let cluster = cluster.connect().await?;
     let (mut given, mut objects) = (GivenWorkloads::default(), Vec::new());
     for kind in Kind::kinds_that_can_have_findings() {
         let keep = |item: &str| {
-            let object = item.contains("plimsoll.dev/").then(|| item_of_list(kind, item))??;
-            Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| is_workload_with_owned_values(object))
+            let may_count = item.contains("plimsoll.dev/") || kind.is_redis_operator_custom_resource();
+            let object = may_count.then(|| item_of_list(kind, item))??;
+            Some(plan::expand_plan_if_present(&Arc::new(object))).filter(|object| may_depend_on_webhook(object))
         };
         match cluster.reader.list(kind, &ListScope::default(), keep).await {
             Ok(listed) => objects.extend(listed),
@@ -187,20 +191,26 @@ async fn list_marked_workloads_in_cluster(cluster: &ClusterArgs) -> Result<Given
     Ok(given)
 }
 
-/// Lists the workloads in these files that have owned values.
+/// Lists the workloads in these files that may depend on the webhook.
 fn read_marked_workloads_from_files(paths: &[PathBuf]) -> GivenWorkloads {
     let objects = ObjectsFromFiles::read(paths);
     let mut given = GivenWorkloads::default();
-    for object in objects.all.iter().filter(|object| is_workload_with_owned_values(object)) {
+    for object in objects.all.iter().filter(|object| may_depend_on_webhook(object)) {
         let workload =
             read_workload_of_operator_resource(object, &objects).or_else(|| Workload::read(object, &objects));
         let workload = workload.unwrap_or_else(|| placeholder_workload_without_containers(object));
-        given.workloads.push(GivenWorkload::from_file(object, workload));
+        given.workloads.push(GivenWorkload::from_file(object, workload, &objects));
     }
     if !objects.are_complete {
         given.unread.push("not all files could be read".to_owned());
     }
     given
+}
+
+/// An operator's resource needs no mark for its Pods to get a start value.
+fn may_depend_on_webhook(object: &Value) -> bool {
+    let operator = operators::find_operator_of_resource(&ObjectRef::of(object));
+    operator.is_some_and(|operator| operator.late_delivery().is_some()) || is_workload_with_owned_values(object)
 }
 
 /// Returns true for an adopted workload, or one whose mark has a value or can't be parsed. An object that another workload
@@ -221,7 +231,7 @@ fn placeholder_workload_without_containers(object: &Value) -> Workload {
 
 impl GivenWorkload {
     /// Files don't show the Pods, so only a recent measurement holds.
-    fn from_file(object: &Arc<Value>, workload: Workload) -> Self {
+    fn from_file(object: &Arc<Value>, workload: Workload, inventory: &dyn Inventory) -> Self {
         let mut doubted = Vec::new();
         if let Some(measurement) = Measurement::read_if_adopted(object)
             && !is_recent(measurement.time, jiff::Timestamp::now())
@@ -230,15 +240,20 @@ impl GivenWorkload {
                 doubted.push(measured.server.name.clone());
             }
         }
-        Self::new(object, workload, &doubted)
+        Self::new(object, workload, &doubted, inventory)
     }
 
     async fn from_cluster(cluster: &ConnectedCluster, object: &Arc<Value>, workload: Workload) -> Self {
-        let mut doubted = Vec::new();
-        if let Some(measurement) = Measurement::read_if_adopted(object) {
+        let (mut doubted, mut seen) = (Vec::new(), Snapshot::new());
+        let measurement = Measurement::read_if_adopted(object);
+        if measurement.is_some() || operators::find_operator_of_resource(&ObjectRef::of(object)).is_some() {
+            for lookup in &workload.references {
+                seen.insert(lookup.clone(), cluster.reader.look(lookup).await);
+            }
+        }
+        if let Some(measurement) = measurement {
             for measured in MeasuredServer::list(&measurement, &workload, object) {
-                let mut seen = Snapshot::new();
-                for lookup in measured.list_lookups().into_iter().chain(workload.references.iter().cloned()) {
+                for lookup in measured.list_lookups() {
                     let answer = cluster.reader.look(&lookup).await;
                     seen.insert(lookup, answer);
                 }
@@ -248,14 +263,18 @@ impl GivenWorkload {
                 }
             }
         }
-        Self::new(object, workload, &doubted)
+        Self::new(object, workload, &doubted, &seen)
     }
 
-    fn new(object: &Arc<Value>, workload: Workload, doubted: &[String]) -> Self {
+    fn new(object: &Arc<Value>, workload: Workload, doubted: &[String], inventory: &dyn Inventory) -> Self {
+        let is_adopted_child =
+            find_managing_owner_kind(object).is_some() && Measurement::read_if_adopted(object).is_some();
+        let start_place = LateStart::find_place_to_replace_start_value(object, inventory)
+            .or(is_adopted_child.then_some("its operator's resource"));
         match PendingAdoption::read(&workload, object, Ratio::GUIDE, doubted) {
             Some(PendingAdoption { object: adopted_object, values, unbounded, unmeasured }) => {
                 let object = if values.is_empty() { Arc::clone(object) } else { Arc::new(adopted_object) };
-                Self { object, workload, adopted: values, unbounded, unmeasured }
+                Self { object, workload, adopted: values, unbounded, unmeasured, start_place }
             }
             None => Self {
                 object: Arc::clone(object),
@@ -263,6 +282,7 @@ impl GivenWorkload {
                 adopted: Vec::new(),
                 unbounded: Vec::new(),
                 unmeasured: Vec::new(),
+                start_place,
             },
         }
     }

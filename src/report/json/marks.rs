@@ -11,11 +11,15 @@ impl ToJson for Marks {
         let mut workloads = Vec::new();
         for workload in &self.workloads {
             let values: Vec<Value> = workload.values.iter().map(marked_value_to_json).collect();
-            workloads.push(json!({
+            let mut entry = json!({
                 "workload": workload.object,
                 "unreadable": workload.is_unreadable,
                 "owned": values,
-            }));
+            });
+            if let Some(place) = workload.start_place {
+                json_patch::merge(&mut entry, &json!({"start_value_belongs_in": place}));
+            }
+            workloads.push(entry);
         }
         json!({"version": VERSION, "workloads": workloads})
     }

@@ -10,7 +10,13 @@ use crate::report::page::Page;
 
 impl ToText for Marks {
     fn write_text(&self, page: &mut Page<'_>) -> io::Result<()> {
-        self.workloads.iter().try_for_each(|workload| write_owned_values(page, workload))
+        for workload in &self.workloads {
+            write_owned_values(page, workload)?;
+            if let Some(place) = workload.start_place {
+                writeln!(page.out, "  {}", MarkedWorkload::describe_reliance_on_webhook(place))?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -33,6 +33,30 @@ fn why_names_the_fields_that_were_written() {
 }
 
 #[test]
+fn why_and_generate_values_name_a_start_value_until_the_owner_has_one() {
+    let file = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "own", "namespace": "shop"},
+        "data": {"redis-additional.conf": "maxmemory 100mb"}});
+    let unmarked = edited(&resource("single"), "spec: {redisConfig: {dynamicConfig: [maxmemory 100mb]}}");
+    let in_file = edited(&unmarked, "spec: {redisConfig: {additionalRedisConfig: own}}");
+    let failover = edited(&resource("failover"), "spec: {redis: {customConfig: [maxmemory 100mb]}}");
+    for (stored, place) in [
+        (admitted(&resource("single")), Some("the file of additionalRedisConfig")),
+        (unmarked, Some("the file of additionalRedisConfig")),
+        (failover, Some("the options of spec.redis.command")),
+        (in_file, None),
+        (resource("single"), None),
+        (admitted(&resource("failover")), None),
+    ] {
+        let list = json!({"apiVersion": "v1", "kind": "List", "items": [stored, file]}).to_string();
+        for command in [&["why"][..], &["generate", "values"]] {
+            let out = piped(&[command, &["-A", "-f", "-"]].concat(), list.as_str()).out;
+            let named = out.lines().find_map(|line| line.split_once("before an uninstall, write one into "));
+            assert_eq!(named.map(|(_, place)| place), place, "{stored}: {out}");
+        }
+    }
+}
+
+#[test]
 fn a_manifest_with_the_generated_values_needs_no_fix() {
     for mut resource in resources_to_fix().into_iter().filter(|one| one["metadata"]["name"] != "replicated") {
         let stored = admitted(&resource);
