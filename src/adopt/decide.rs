@@ -298,9 +298,9 @@ fn skip_if_any_server_is_unmeasured(
     servers: &[QueriedServer],
 ) -> Option<AdoptionDecision> {
     if subject.workload.servers().next().is_none() {
-        return Some(AdoptionDecision::skipped_as_unmeasurable(
-            "it is unknown whether it runs a server; `plimsoll inspect` says why",
-        ));
+        let missing = subject.workload.unknown.first().map(|unknown| unknown.needs.format_reason_for_unknown_fact());
+        let reason = subject.image_advice.clone().or(missing).map(|reason| format!(": {reason}")).unwrap_or_default();
+        return Some(AdoptionDecision::skipped_as_unmeasurable(&format!("it may run no server{reason}")));
     }
     let mut runs = BTreeSet::new();
     for server in servers {

@@ -37,6 +37,13 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
             notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
         }
     }
+    // Without a known server, the step says this.
+    if let Some(advice) = &subject.image_advice
+        && subject.workload.servers().next().is_some()
+        && !matches!(entry.progress(), Progress::Bounded | Progress::LeftAlone)
+    {
+        notes.insert(format!("{advice}."));
+    }
     if subject.has_unseen_replicas && (subject.given_memory.is_some() || decision.needed_limit.is_some()) {
         notes.insert(
             "a replica holds all that its master holds, so adopt the whole namespace afterwards: that sizes the replicas in other workloads."

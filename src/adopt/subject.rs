@@ -10,7 +10,7 @@ use super::resource::{find_lasting_live_field, find_obstacle};
 use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use crate::change::predict_restart;
-use crate::engine::{OPT_OUT, is_opted_out, takes_adopted_maxmemory};
+use crate::engine::{OPT_OUT, advise_images_entry, is_opted_out, takes_adopted_maxmemory};
 use crate::kubernetes::Quantity;
 use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{ObjectRef, string_in_map};
@@ -24,7 +24,7 @@ use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, PodReplacement, SetMaxmemory};
-use crate::workload::{Container, Workload};
+use crate::workload::{Container, Workload, depends_on_unknown_image};
 
 /// A workload with Redis servers that `adopt` considers.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -48,6 +48,8 @@ pub(super) struct AdoptionCandidate {
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(super) start_step: Option<StartStep>,
     pub(super) template_owner: Option<TemplateOwner>,
+    /// Names the settings that make the image known, if the maxmemory depends on that.
+    pub(super) image_advice: Option<String>,
     pub(super) is_adopted: bool,
     pub(super) measurement: Option<Measurement>,
     /// True if earlier runs have recorded a peak, and no adoption.
@@ -92,6 +94,7 @@ impl AdoptionCandidate {
             lasting_field: None,
             start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
+            image_advice: None,
             is_adopted: adopt == Some("true"),
             has_only_peak: measurement.is_none() && MeasuredPeak::read(&stored).is_some(),
             measurement,
@@ -124,6 +127,7 @@ impl AdoptionCandidate {
                 .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
         );
         subject.purpose = manifest.find_purpose(policies);
+        subject.image_advice = advise_on_unknown_image(policies, manifest);
         subject.read_operator(policies, manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {
             return subject;
@@ -388,6 +392,17 @@ impl AdoptionCandidate {
             None => format!("set `maxmemory {value}` in the configuration of container {container_name}"),
         }
     }
+}
+
+fn advise_on_unknown_image(policies: &Policies, manifest: &ManifestWorkload) -> Option<String> {
+    let (workload, object) = (&*manifest.workload, manifest.object());
+    let mut containers = workload.containers.iter();
+    let server = containers.find(|one| depends_on_unknown_image(workload, one, object, policies.image_aliases()))?;
+    Some(format!(
+        "the image of container {} is unknown; {}, and as `[[image]]` to plimsoll.toml",
+        server.name,
+        advise_images_entry(server, object)
+    ))
 }
 
 /// Returns the maxmemory in a container's configuration; `None` if it is unset, 0 or unknown.

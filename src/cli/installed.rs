@@ -10,7 +10,15 @@ use crate::yaml::Diagnostic;
 /// Prints a notice if this run's settings differ from the installed webhook's, with the options that would match.
 pub(super) fn warn_if_webhook_settings_differ(policies: &Policies, installed: Option<&InstalledWebhookSettings>) {
     let Some(InstalledWebhookSettings { defaults, .. }) = installed else { return };
-    let own = policies.installation_defaults();
+    let mut own = policies.installation_defaults();
+    // To agree by dropping such an entry would hide its servers again.
+    for image in own.images.extract_if(.., |image| !defaults.images.contains(image)) {
+        let message = format!(
+            "the cluster's webhook lacks an `[[image]]` of this run; add `{{match: {}, like: {}}}` to `images` in Plimsoll's chart",
+            image.pattern, image.like
+        );
+        print_diagnostics(&[Diagnostic { message, ..Diagnostic::default() }]);
+    }
     if own.acts_as(defaults) {
         return;
     }

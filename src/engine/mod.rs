@@ -98,6 +98,7 @@ pub(crate) use self::simulate::{
 };
 pub(crate) use self::unread_config::find_overriding_maxmemory;
 pub(crate) use self::validate::next_rollout::with_pod_restart_change;
+pub(crate) use self::validate::unknown_images::advise_images_entry;
 pub(crate) use self::verdict::FIXED_RULES_ANNOTATION;
 pub use self::verdict::Judged;
 pub(crate) use self::verdict::ObjectPatch;

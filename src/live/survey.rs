@@ -17,6 +17,9 @@ use crate::diagnosis::{QueryOutcome, RedisInstance, ServerSetVerdict, diagnose_s
 use crate::kubernetes::ObjectRef;
 use crate::workload::LiveServer;
 
+const KNOWN_SERVER: &str = "a container that is known to run a server; name a copy of a public image under `[[image]]` in \
+    plimsoll.toml, and under `images` in Plimsoll's chart";
+
 /// The maximum number of servers that are queried at the same time.
 pub(crate) const MAX_CONCURRENT_QUERIES: usize = 8;
 
@@ -60,7 +63,8 @@ impl ServerSurvey {
             let targets =
                 self.list_servers_to_query(query, pods.pods_for_query(index), dumped_pods.pods_for_query(index));
             if self.uses_port_forwards && targets.is_empty() && query.expects_pods {
-                observation.missing_inputs.push("a running Pod".to_owned());
+                let missing = if query.containers.is_empty() { KNOWN_SERVER } else { "a running Pod" };
+                observation.missing_inputs.push(missing.to_owned());
             }
             pending_queries.extend(targets.into_iter().map(|target| self.query_one_server(index, target)));
         }

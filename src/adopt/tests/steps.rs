@@ -109,3 +109,14 @@ fn under_sentinels_the_master_is_replaced_last() {
         .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
     assert!(order.is_sorted() && lines.last().unwrap().contains(r#"{"partition":1}"#), "{lines:?}");
 }
+
+#[test]
+fn a_private_image_is_answered_with_the_settings_that_make_it_known() {
+    for image in ["registry.example.com/platform/slim-valkey:9.1", "registry.example.com/shared/redis:7.4.1"] {
+        let mut set = stateful_set_with("image", json!(image));
+        set["spec"]["template"]["spec"]["containers"][0]["ports"] = json!([{"name": "redis", "containerPort": 6379}]);
+        let entry = plan_under(&policies("bounded"), &set, server(0, 10));
+        let said = format!("{} {:?}", entry.decision.message, super::list_cautions(&entry));
+        assert!(said.contains("to `images`") && said.contains("`[[image]]`"), "{said}");
+    }
+}

@@ -24,7 +24,7 @@ pub(super) mod small_replicas;
 mod stored_config;
 mod terraform;
 pub(super) mod unbounded;
-mod unknown_images;
+pub(super) mod unknown_images;
 mod unplaced_maxmemory;
 mod withheld_limit;
 

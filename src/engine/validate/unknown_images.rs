@@ -31,7 +31,7 @@ pub(super) fn depends_on_unknown_image(policies: &Policies, review: &Review, ser
     })
 }
 
-pub(super) fn advise_images_entry(server: &Container, object: &Value) -> String {
+pub(crate) fn advise_images_entry(server: &Container, object: &Value) -> String {
     let (image, _) = split_repository_and_tag(&server.image);
     let original = guess_public_image_behind_private_copy(server, object);
     let original = original.as_deref().unwrap_or("PUBLIC_IMAGE");

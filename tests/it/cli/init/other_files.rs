@@ -77,6 +77,9 @@ fn the_audit_agrees_with_the_webhook_that_the_values_install() {
             let err = repository.plimsoll(&format!("audit -A {options} --from-dump installed.yaml redis.yaml")).err;
             assert_eq!(err.contains("has other settings"), differs, "{err}");
         }
+        let err =
+            repository.plimsoll("audit -A --image-like r.example/a=redis --from-dump installed.yaml redis.yaml").err;
+        assert!(err.contains("like: redis}` to `images`") && !err.contains("has other settings"), "{err}");
     }
 }
 
