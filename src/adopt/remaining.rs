@@ -150,6 +150,7 @@ impl WorkloadAdoptionPlan {
             },
             Progress::Bounded => return self.find_step_for_large_first_limit(adopt),
             Progress::LeftAlone | Progress::ToAdopt => return None,
+            Progress::AwaitsRollout if let Some(step) = self.find_step_for_held_pods(adopt) => step,
             Progress::AwaitsRollout if self.subject.is_component() || self.subject.start_step.is_some() => {
                 self.build_lasting_step_for_operator(adopt)
             }
@@ -190,6 +191,46 @@ impl WorkloadAdoptionPlan {
         let mut values = self.list_values_for_limit(limit);
         values.extend(self.advise_accepting_annotation());
         RemainingStep { hints, values, ..self.build_step_with_rollout(message, command) }
+    }
+
+    /// Returns `None` unless a rollout is all that remains, and a setting keeps it from some Pods.
+    fn find_step_for_held_pods(&self, adopt: &AdoptCommand) -> Option<RemainingStep> {
+        let subject = &self.subject;
+        let hold = subject.hold.as_ref()?;
+        let is_configured = subject.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured;
+        let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook
+            && subject.template_owner.is_none()
+            && !subject.is_component();
+        let has_own_order = !subject.is_component() && self.find_order_under_sentinels(adopt).is_some();
+        if has_own_order || !(is_configured || is_patched) {
+            return None;
+        }
+        let mut commands = Vec::new();
+        if subject.is_component() {
+            if subject.start_step.is_some() {
+                commands.push(self.build_lasting_step_for_operator(adopt).command?);
+            }
+            let mut resource = ObjectRef::of(&subject.stored);
+            // Other operators have kinds of the same name.
+            resource.kind = format!("{}.{}", resource.kind, resource.group());
+            let target = format!("{}{}", format_workload_arguments(&resource), adopt.cluster_options);
+            // No command can wait for an operator, so the owner puts the hold back.
+            let [release, _] = hold.format_release_and_return(&target);
+            commands.push(release);
+        } else {
+            let target = self.format_target(adopt);
+            let [release, put_back] = hold.format_release_and_return(&target);
+            commands.extend(is_patched.then(|| format!("kubectl rollout restart {target}")));
+            commands.extend([release, format_wait(&target), put_back]);
+        }
+        // The forecast is of a rollout under the hold, which may replace no Pod at all.
+        if !subject.restart.as_ref().is_some_and(|restart| restart.restarts) {
+            let advice = format!("{}. That can restart them at once. Then adopt it again", hold.describe());
+            return Some(RemainingStep { group: StepGroup::DeletesData, ..RemainingStep::new(advice, None) });
+        }
+        let may_patch =
+            subject.template_owner.is_none() && subject.restart.as_ref().is_some_and(RedisChange::is_plain_restart);
+        Some(self.build_step_with_rollout(&hold.describe(), may_patch.then(|| commands.join(" && "))))
     }
 
     fn build_step_for_stuck_pod(&self, pod: &StuckPod, adopt: &AdoptCommand) -> RemainingStep {

@@ -19,7 +19,7 @@ use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::report::TemplateOwner;
-use crate::report::{RedisChange, ResizeCommand, StartStep};
+use crate::report::{PodHold, RedisChange, ResizeCommand, StartStep};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -48,6 +48,7 @@ pub(super) struct AdoptionCandidate {
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(super) start_step: Option<StartStep>,
     pub(super) template_owner: Option<TemplateOwner>,
+    pub(super) hold: Option<PodHold>,
     /// Names the settings that make the image known, if the maxmemory depends on that.
     pub(super) image_advice: Option<String>,
     pub(super) is_adopted: bool,
@@ -94,6 +95,7 @@ impl AdoptionCandidate {
             lasting_field: None,
             start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
+            hold: None,
             image_advice: None,
             is_adopted: adopt == Some("true"),
             has_only_peak: measurement.is_none() && MeasuredPeak::read(&stored).is_some(),
@@ -127,6 +129,7 @@ impl AdoptionCandidate {
                 .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
         );
         subject.purpose = manifest.find_purpose(policies);
+        subject.hold = PodHold::find(manifest);
         subject.image_advice = advise_on_unknown_image(policies, manifest);
         subject.read_operator(policies, manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {

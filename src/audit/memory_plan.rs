@@ -11,7 +11,7 @@ use crate::kubernetes::{Inventory, string_in_map};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
-use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, StartStep, TemplateOwner};
+use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, PodHold, StartStep, TemplateOwner};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
@@ -97,6 +97,7 @@ pub(super) fn plan_memory(
         template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         start_step: late_start.map(|late_start| StartStep::new(workload, late_start, is_enforced != Some(false))),
+        hold: PodHold::find(workload),
         shortage: find_shortage(workload, policy),
         ..MemoryPlan::default()
     };

@@ -57,6 +57,8 @@ pub(super) struct ComponentFacts {
     pub(super) lacks_governing_service: bool,
     /// True if the operator makes one Pod the master of the others.
     pub(super) is_replicated: bool,
+    /// The JSON pointer to a field that is true, and so keeps the operator from replacing the master's Pod.
+    pub(super) switch_that_holds_master: Option<&'static str>,
     /// The workload whose Sentinels monitor this component's servers; `None` if there is none.
     pub(super) watched_by: Option<ObjectRef>,
     /// The directives that the operator sets with `CONFIG SET` on a server whose command is a script, so that they
@@ -185,6 +187,10 @@ impl Component {
 
     pub(crate) fn has_maxmemory_only_by_gate(&self) -> bool {
         self.facts.has_maxmemory_only_by_gate
+    }
+
+    pub(crate) fn switch_that_holds_master(&self) -> Option<&'static str> {
+        self.facts.switch_that_holds_master
     }
 
     pub(crate) fn maxmemory_in_gated_file(&self) -> Option<u64> {

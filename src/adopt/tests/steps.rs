@@ -2,11 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::first_limits::{adopt_command, plan_under, policies};
+use super::first_limits::{adopt_command, plan_under, policies, read_set};
 use super::{MIB, after_apply, server, stateful_set, stateful_set_with, with_sample};
 use crate::adopt::plan::WorkloadAdoptionPlan;
 use crate::adopt::remaining::{Progress, RemainingStep, StepGroup};
 use crate::adopt::server::QueriedServer;
+use crate::adopt::subject::AdoptionCandidate;
 use crate::live::StuckPod;
 
 fn with_maxmemory(data_mib: u64, maxmemory_mib: u64) -> QueriedServer {
@@ -118,5 +119,46 @@ fn a_private_image_is_answered_with_the_settings_that_make_it_known() {
         let entry = plan_under(&policies("bounded"), &set, server(0, 10));
         let said = format!("{} {:?}", entry.decision.message, super::list_cautions(&entry));
         assert!(said.contains("to `images`") && said.contains("`[[image]]`"), "{said}");
+    }
+}
+
+#[test]
+fn a_partition_is_named_and_lifted_for_the_rollout() {
+    let held = |partition: u8| {
+        let mut set = stateful_set(2);
+        set["spec"]["updateStrategy"] = json!({"rollingUpdate": {"partition": partition}});
+        let mut entry = plan_under(&policies("bounded"), &set, server(0, 10));
+        entry.servers.push(server(1, 10));
+        entry.update_decision();
+        let other = with_sample(server(1, 10), |info| info.maxmemory = 55 * MIB);
+        find_step(&after_apply(entry, vec![with_maxmemory(10, 55), other]))
+    };
+    let step = held(1);
+    assert!(step.advice.contains("spec.updateStrategy.rollingUpdate.partition is 1"), "{}", step.advice);
+    let command = step.command.unwrap();
+    let order = ["rollout restart", r#""partition":0"#, "rollout status", r#""partition":1"#];
+    assert!(order.map(|words| command.find(words).unwrap()).is_sorted(), "{command}");
+
+    let step = held(2);
+    assert!(step.advice.contains("partition is 2") && !step.advice.contains("without a restart"), "{}", step.advice);
+    assert_eq!((step.group, step.command), (StepGroup::DeletesData, None));
+}
+
+#[test]
+fn a_held_master_is_named_wherever_its_maxmemory_is() {
+    let command = json!(["redis-server", "/redis/redis.conf", "--maxmemory", "55mb"]);
+    for (field, value) in [("customConfig", json!(["maxmemory 55mb"])), ("command", command)] {
+        let redis = json!({"replicas": 1, "disableMasterRollout": true, "image": "redis:7.4", field: value,
+            "resources": {"limits": {"memory": "128Mi"}}});
+        let resource = json!({"apiVersion": "databases.spotahome.com/v1", "kind": "RedisFailover",
+            "metadata": {"name": "a", "namespace": "shop"}, "spec": {"redis": redis}});
+        let set = read_set(&resource);
+        let subject = AdoptionCandidate::from_manifest(&policies("bounded"), &set.redis_workloads()[0], true);
+        let mut entry = WorkloadAdoptionPlan { subject, ..super::plan(stateful_set(1), vec![server(0, 10)]) };
+        entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AlreadyConfigured;
+        entry.update_decision();
+        let step = find_step(&after_apply(entry, vec![with_maxmemory(10, 55)]));
+        assert!(step.advice.contains("spec.redis.disableMasterRollout is true"), "{field}: {}", step.advice);
+        assert!(step.command.is_none_or(|command| command.contains(r#""disableMasterRollout":false"#)));
     }
 }

@@ -18,6 +18,7 @@ use crate::operators::switch::OperatorFeature;
 use crate::redis::{DATED_FACTS, HIDDEN};
 
 const REDIS: &str = "/spec/redis";
+const HOLDS_MASTER: &str = "/spec/redis/disableMasterRollout";
 const SENTINEL: &str = "/spec/sentinel";
 const BOOTSTRAP: &str = "/spec/bootstrapNode";
 const MAX_NAME: usize = 48;
@@ -124,6 +125,7 @@ fn build_server_draft<'a>(resource: &'a OperatorResource<'a>, notes: &mut Vec<Fi
     draft.directives = Some("/spec/redis/customConfig");
     draft.set_value_at("/spec/podManagementPolicy", "Parallel");
     // The real strategy is `OnDelete`, but the operator deletes the outdated Pods itself, one at a time.
+    draft.facts.switch_that_holds_master = draft.resource.is_true_at(HOLDS_MASTER).then_some(HOLDS_MASTER);
     draft.copy_field_from_resource(
         &format!("{POD}/terminationGracePeriodSeconds"),
         "/spec/redis/terminationGracePeriod",

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::report::changes::RedisChange;
+use crate::report::pod_hold::PodHold;
 use crate::report::resize::ResizeCommand;
 use crate::report::shortage::MemoryShortage;
 use crate::report::start_step::StartStep;
@@ -31,6 +32,7 @@ pub(crate) struct MemoryPlan {
     pub(crate) overriding_maxmemory: Option<u64>,
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(crate) start_step: Option<StartStep>,
+    pub(crate) hold: Option<PodHold>,
     pub(crate) more_memory: Option<MoreMemory>,
     pub(crate) shortage: Option<MemoryShortage>,
 }

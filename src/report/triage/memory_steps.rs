@@ -44,6 +44,7 @@ pub(super) fn list_steps_to_keep_maxmemory(
         match &assessment.memory_plan.restart {
             // Its own step comes first.
             _ if assessment.risk == WorkloadRisk::Dying => {}
+            _ if let Some(step) = find_step_for_held_pods(workload, commands) => others.push(step),
             _ if let Some(step) = &assessment.memory_plan.start_step => {
                 others.push(build_step_to_replace_pods(workload, step, commands));
             }
@@ -61,6 +62,19 @@ pub(super) fn list_steps_to_keep_maxmemory(
     steps.extend(others);
     steps.truncate(MAX_STEPS);
     steps
+}
+
+fn find_step_for_held_pods(workload: &TriagedWorkload, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
+    let plan = &workload.assessment.memory_plan;
+    let hold = plan.hold.as_ref()?;
+    let would_roll_out = match &plan.start_step {
+        Some(step) => step.late_start.reaches_new_pods,
+        None => workload.assessment.is_adopted && plan.template_owner.is_none(),
+    };
+    would_roll_out.then(|| {
+        let advice = format!("{}. This command prints the steps, and what they do to the data", hold.describe());
+        workload.new_step(WorkloadRisk::UntilRestart, &advice, commands.format_adopt_command(&[*workload], ""))
+    })
 }
 
 fn build_rollout_step(
