@@ -174,6 +174,7 @@ async fn annotate_and_set_maxmemory(
     if timing == ApplyTiming::Now {
         write_lasting_field(group, annotator).await;
     }
+    hand_over_ignore_list(group, annotator).await;
     for entry in group {
         if timing == ApplyTiming::Now && entry.failures.is_empty() {
             entry.add_failures_for_unrestored_maxmemory();
@@ -221,6 +222,21 @@ async fn write_lasting_field(group: &mut [&mut WorkloadAdoptionPlan], annotator:
         for entry in group {
             entry.subject.rollout.outlook = MaxmemoryAfterRollout::AlreadyConfigured;
             entry.changes.push(format!("wrote maxmemory {value} into {}", field.display_path()));
+        }
+    }
+}
+
+/// Leaves the ignore list to its deployer, whose server-side apply would otherwise conflict. The webhook then puts the
+/// added names back at each deploy. Without a webhook, the conflict is all that prevents a restart, so it stays.
+async fn hand_over_ignore_list(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator) {
+    let Some(first) = group.first() else { return };
+    let (Some(list), true) = (first.subject.ignore_list.clone(), first.subject.is_enforced) else { return };
+    let result = annotator.disown_spec(&first.subject.stored).await.map(|stored| stored.map(Arc::new));
+    for entry in group {
+        match &result {
+            Ok(Some(stored)) => entry.subject.stored = Arc::clone(stored),
+            Ok(None) => {}
+            Err(error) => entry.failures.push(format!("a server-side apply may conflict in {list}: {error}")),
         }
     }
 }
@@ -395,7 +411,7 @@ async fn set_maxmemory_if_server_unchanged_and_data_fits(
     Ok(())
 }
 
-fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> Option<SetMaxmemory> {
+pub(super) fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> Option<SetMaxmemory> {
     let run = server.info.as_ref().ok()?.run_id.clone();
     Some(SetMaxmemory {
         pod: server.pod.clone(),

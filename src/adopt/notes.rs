@@ -9,6 +9,7 @@ use super::remaining::Progress;
 use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
 use crate::kubernetes::quote_for_shell;
 use crate::rules::maxmemory::size;
+use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 
 /// Lists what is unusual about a workload's adoption.
 pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
@@ -26,12 +27,7 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
                     .to_owned(),
             );
         }
-        if let (Progress::ToAdopt, Some(field)) = (entry.progress(), &subject.lasting_field) {
-            notes.insert(format!(
-                "--now writes the maxmemory into {} of the resource; add it to your manifest too.",
-                field.display_path()
-            ));
-        }
+        notes.extend(describe_change_to_manifest(entry));
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
         if is_patched && subject.rollout.lacks_limit {
             notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
@@ -62,6 +58,27 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
     }
     add_cautions_on_servers(entry, &mut notes);
     notes.into_iter().collect()
+}
+
+/// Names what the next deploy needs, because `adopt` writes into the spec of an operator's resource.
+fn describe_change_to_manifest(entry: &WorkloadAdoptionPlan) -> Option<String> {
+    let subject = &entry.subject;
+    if let Some(field) = &subject.lasting_field
+        && (entry.progress() == Progress::ToAdopt || !entry.changes.is_empty())
+    {
+        return Some(format!(
+            "--now writes the maxmemory into {} of the resource; add it to your manifest too. For another value, Helm 4 and a \
+             server-side apply need --force-conflicts once.",
+            field.display_path()
+        ));
+    }
+    let list = subject.ignore_list.as_ref()?;
+    (!subject.is_enforced).then(|| {
+        format!(
+            "if your manifest sets {list}, add {ADOPT} and {MEASURED_ANNOTATION} to its end, or the next deploy fails or \
+             restarts the Pods. If it still reports a conflict, pass --force-conflicts once."
+        )
+    })
 }
 
 fn add_cautions_on_servers(entry: &WorkloadAdoptionPlan, notes: &mut BTreeSet<String>) {
@@ -96,7 +113,8 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
         return None;
     }
     if let Some(resource) = &entry.subject.resource {
-        return Some(format!("maxmemory is in {resource} by now, so it stays there and on the servers."));
+        let stays = format!("maxmemory is in {resource} by now, so it stays there and on the servers.");
+        return entry.subject.written_maxmemory.is_none().then_some(stays);
     }
     let effect = entry
         .subject

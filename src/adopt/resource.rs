@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::kubernetes::{ObjectRef, Pointer, array_at};
-use crate::operators::{Component, ResourceField, ResourceOperator, find_operator_of_resource};
+use crate::operators::{Component, ResourceField, ResourceOperator, find_operator_of_resource, format_field_path};
 use crate::patch::resource::{exclude_annotation_from_pod_templates, read_annotation_if_copied_to_pods};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{ADOPT, MEASURED_ANNOTATION};
@@ -27,6 +27,11 @@ pub(super) fn find_lasting_live_field(resource: &Value, component: &Component) -
     let operator =
         find_operator_of_resource(&component.resource).filter(|operator| operator.late_delivery().is_none())?;
     operator.find_live_field(resource, &component.name, MAXMEMORY)
+}
+
+pub(super) fn find_ignore_list(component: &Component) -> Option<String> {
+    let list = find_operator_of_resource(&component.resource)?.pointer_to_annotations_not_copied_to_pods()?;
+    Some(format_field_path(&Pointer::new(list)))
 }
 
 /// Returns a merge patch that sets these annotations and removes those that are `null`, and restarts no Pod.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::masters::{KnownMasters, enforces_maxmemory_as_replica};
-use super::resource::{find_lasting_live_field, find_obstacle};
+use super::resource::{find_ignore_list, find_lasting_live_field, find_obstacle};
 use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use crate::change::predict_restart;
@@ -45,6 +45,12 @@ pub(super) struct AdoptionCandidate {
     pub(super) blocking_component: Option<String>,
     /// The field of the resource that `--now` writes, because the servers also read it at their start.
     pub(super) lasting_field: Option<ResourceField>,
+    /// The bytes in that field, if `adopt` wrote them and nobody has taken them over.
+    pub(super) written_maxmemory: Option<u64>,
+    /// The path of the resource's list that keeps the annotations out of its Pods.
+    pub(super) ignore_list: Option<String>,
+    /// True for a component in whose namespace a webhook is known to enforce.
+    pub(super) is_enforced: bool,
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(super) start_step: Option<StartStep>,
     pub(super) template_owner: Option<TemplateOwner>,
@@ -93,6 +99,9 @@ impl AdoptionCandidate {
             obstacle: workload.operator.as_ref().map(|kind| format!("its {kind} decides its settings")),
             blocking_component: None,
             lasting_field: None,
+            written_maxmemory: None,
+            ignore_list: None,
+            is_enforced: false,
             start_step: None,
             template_owner: TemplateOwner::find(&workload, &stored),
             hold: None,
@@ -155,6 +164,8 @@ impl AdoptionCandidate {
         if let Some(component) = manifest.component() {
             self.obstacle = find_obstacle(&self.stored, component);
             self.lasting_field = find_lasting_live_field(&self.stored, component);
+            self.ignore_list = find_ignore_list(component);
+            self.is_enforced = is_enforced;
             self.resource = Some(manifest.name().to_string());
         } else if late_start.is_some() {
             self.obstacle = None;

@@ -1,4 +1,4 @@
-//! `adopt --undo`: removes the annotations and the runtime maxmemory values that `--apply` recorded, and nothing else.
+//! `adopt --undo`: removes the annotations and the maxmemory values that `--apply` wrote, and nothing else.
 //!
 //! At a failover, Sentinel makes each server save its runtime settings to its configuration file. `--undo` runs `CONFIG
 //! REWRITE` only on a server whose file may have been rewritten like that.
@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
-use super::apply::try_patch;
+use super::apply::{build_maxmemory_record, try_patch};
 use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, group_by_stored_object};
 use super::resource::build_annotation_patch;
 use super::rollout::MaxmemoryAfterRollout;
@@ -79,6 +79,9 @@ impl AdoptionPlan {
 
 /// Undoes the adoption of the workloads that share one stored object.
 async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerSurvey, annotator: &Annotator) {
+    if !try_remove_written_maxmemory(group, annotator).await {
+        return;
+    }
     let Some(stored) = group.first().map(|entry| Arc::clone(&entry.subject.stored)) else { return };
     let mut measurement =
         Measurement::read_from_annotation(&stored).unwrap_or_else(|| Measurement::new(Timestamp::now()));
@@ -116,14 +119,34 @@ async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerS
     }
 }
 
+/// Removes the maxmemory that `--now` wrote into a resource, before its operator can send it again. Returns false if it stays.
+async fn try_remove_written_maxmemory(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator) -> bool {
+    let Some(subject) = group.first().map(|entry| &entry.subject) else { return true };
+    let Some((field, bytes)) = subject.lasting_field.clone().zip(subject.written_maxmemory) else { return true };
+    let mut patch = json!({});
+    field.try_set_value(&mut patch, &Value::Null);
+    if !try_patch(group, annotator, patch, &format!("{} stays", field.display_path())).await {
+        return false;
+    }
+    for entry in group {
+        entry.changes.push(format!("removed {}", field.display_path()));
+        entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("its maxmemory was removed");
+        // A server that has started since then took the value from the resource, and is on no record.
+        if let Some(measurement) = &mut entry.subject.measurement {
+            measurement.set.extend(entry.servers.iter().filter_map(|server| build_maxmemory_record(server, bytes)));
+        }
+    }
+    true
+}
+
 impl WorkloadAdoptionPlan {
     /// Lists the indices of the servers that still run with the maxmemory that `adopt` set.
     pub(super) fn list_server_indices_with_maxmemory_set_by_adopt(&self) -> Vec<usize> {
-        if self.subject.has_maxmemory_in_resource() {
-            return Vec::new();
-        }
-        let servers = self.servers.iter().enumerate();
-        servers.filter(|(_, server)| self.subject.has_adopted_maxmemory(server)).map(|(index, _)| index).collect()
+        let is_set = |server: &QueriedServer| match self.subject.written_maxmemory {
+            Some(bytes) => server.info.as_ref().is_ok_and(|sample| sample.maxmemory == bytes),
+            None => !self.subject.has_maxmemory_in_resource() && self.subject.has_adopted_maxmemory(server),
+        };
+        self.servers.iter().enumerate().filter(|(_, server)| is_set(server)).map(|(index, _)| index).collect()
     }
 
     async fn remove_maxmemory_from_server_and_config_file(

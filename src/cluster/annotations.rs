@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::dry_run::DryRunError;
 use super::lists::{ClusterReader, ReadError};
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ObjectRef, array_at};
 
 /// The field manager of the annotation patches of `plimsoll adopt`. A separate manager makes the annotations survive a
 /// server-side apply.
@@ -28,6 +28,44 @@ pub(crate) enum AnnotateError {
 }
 
 impl Annotator {
+    /// Returns true if `adopt` wrote the field with this dotted path, and nobody else has set it since.
+    ///
+    /// # Errors
+    /// Fails if the object can't be read.
+    pub(crate) async fn is_only_owner(&self, stored: &Value, path: &str) -> Result<bool, ReadError> {
+        let pointer = format!("/fieldsV1/f:{}", path.replace('.', "/f:"));
+        let mut owners = self.read_managed_fields(stored).await?;
+        owners.retain(|entry| entry.pointer(&pointer).is_some());
+        Ok(!owners.is_empty() && owners.iter().all(|entry| entry["manager"] == FIELD_MANAGER))
+    }
+
+    /// Gives up the fields that `adopt` wrote below `spec`, so that no server-side apply conflicts with them. Their values
+    /// stay. Returns the object as it is stored, or `None` if there are no such fields.
+    ///
+    /// # Errors
+    /// Fails if the object can't be read or patched.
+    pub(crate) async fn disown_spec(&self, stored: &Value) -> Result<Option<Value>, AnnotateError> {
+        let mut entries = self.read_managed_fields(stored).await?;
+        let mut is_changed = false;
+        for entry in entries.iter_mut().filter(|entry| entry["manager"] == FIELD_MANAGER) {
+            if let Some(Value::Object(fields)) = entry.get_mut("fieldsV1") {
+                is_changed |= fields.shift_remove("f:spec").is_some();
+            }
+        }
+        if !is_changed {
+            return Ok(None);
+        }
+        self.patch_unless_changed_since_read(stored, json!({"metadata": {"managedFields": entries}})).await.map(Some)
+    }
+
+    async fn read_managed_fields(&self, stored: &Value) -> Result<Vec<Value>, ReadError> {
+        let object = ObjectRef::of(stored);
+        let kind = Kind::of(&object).ok_or(ReadError::NotFound)?;
+        let text = self.0.get_text(kind, &object.namespace, &object.name).await?;
+        let whole: Value = serde_json::from_str(&text).map_err(|error| ReadError::Unreachable(error.to_string()))?;
+        Ok(array_at(&whole, "/metadata/managedFields").to_vec())
+    }
+
     /// Sends a merge patch, and returns the object as it is stored.
     ///
     /// # Errors

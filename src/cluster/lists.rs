@@ -100,13 +100,17 @@ impl ClusterReader {
     /// # Errors
     /// Fails if the object does not exist, or can't be read.
     pub(crate) async fn get(&self, kind: &Kind, namespace: &str, name: &str) -> Result<Value, ReadError> {
+        let text = self.get_text(kind, namespace, name).await?;
+        parse_json_without_managed_fields(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
+    }
+
+    pub(super) async fn get_text(&self, kind: &Kind, namespace: &str, name: &str) -> Result<String, ReadError> {
         if !is_valid_object_name(name) {
             return Err(ReadError::NotFound);
         }
         let requests =
             create_request_builder_if_names_are_valid(kind, kind.api_version, namespace).ok_or(ReadError::NotFound)?;
-        let text = self.send_and_read_text(requests.get(name, &GetParams::default())).await?;
-        parse_json_without_managed_fields(&text).map_err(|error| ReadError::Unreachable(error.to_string()))
+        self.send_and_read_text(requests.get(name, &GetParams::default())).await
     }
 
     /// Lists the objects of a kind, and collects each `Some` that `keep` returns. `keep` gets each item's JSON text,

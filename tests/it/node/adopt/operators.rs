@@ -1,9 +1,13 @@
 //! The servers of operators' resources. No operator runs here, so the test makes their StatefulSets.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
 use super::shop::Shop;
-use crate::support::operators::install_definitions;
+use crate::node::PATIENCE;
+use crate::support::control_plane::wait_until;
+use crate::support::operators::{copied_annotations, edited, install_definitions};
 use crate::support::statefulset::statefulset;
 
 const ADOPT: &str = "plimsoll adopt -n made";
@@ -71,7 +75,7 @@ pub(super) fn assert_resources_are_bounded(shop: &Shop) {
     assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod)), [55, 60, 60, 55, 55]);
     let stored = |kind, name| shop.node.cluster.get(kind, "made", name);
     assert_eq!(stored("valkeycluster", "grid")["spec"]["config"], json!({"maxmemory": "55mb"}));
-    assert_eq!(crate::support::operators::copied_annotations(&stored("redis", "cart")), json!({}));
+    assert_eq!(copied_annotations(&stored("redis", "cart")), json!({}));
 
     shop.shell("kubectl delete pod -n made cart-0 feeds-leader-0 feeds-follower-0 --grace-period=1").done();
     shop.await_output(ADOPT, "5 workloads: 5 bounded.");
@@ -80,8 +84,50 @@ pub(super) fn assert_resources_are_bounded(shop: &Shop) {
     assert!(!audit.contains("without maxmemory") && audit.contains("0 will run out"), "{audit}");
 
     shop.shell(&format!("{ADOPT} --undo --yes")).done();
-    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod)), [0, 60, 60, 55, 55]);
+    assert_eq!(pods.map(|pod| read_maxmemory_mib(shop, pod)), [0, 60, 60, 0, 0]);
+    assert!(stored("valkeycluster", "grid")["spec"]["config"]["maxmemory"].is_null());
     assert_eq!(stored("redis", "cart")["metadata"]["annotations"]["plimsoll.dev/adopt"], "");
-    shop.await_output(ADOPT, "1 to adopt");
+    shop.await_output(ADOPT, "3 to adopt");
+
+    shop.shell("plimsoll adopt valkeycluster/grid -n made --apply --now --yes").done();
+    let own = edited(&grid, "spec: {config: {maxmemory: 55mb}}").to_string();
+    shop.node.cluster.kubectl(&["apply", "--server-side", "-n", "made", "-f", "-"], &own).done();
+    shop.shell(&format!("{ADOPT} --undo --yes")).done();
+    assert_eq!(stored("valkeycluster", "grid")["spec"]["config"]["maxmemory"], "55mb", "the owner has taken it over");
+    shop.shell("kubectl delete statefulsets --all -n made").done();
+    assert_helm_4_upgrades_an_own_ignore_list(shop);
+}
+
+fn assert_helm_4_upgrades_an_own_ignore_list(shop: &Shop) {
+    let cluster = &shop.node.cluster;
+    let memory = json!({"memory": "128Mi"});
+    let config = json!({"image": IMAGE, "ignoreAnnotations": ["team.example.com/owner"],
+        "resources": {"limits": memory, "requests": memory}});
+    let ranks = resource("redis.redis.opstreelabs.in/v1beta2", "Redis", "ranks", &json!({"kubernetesConfig": config}));
+    let chart = tempfile::tempdir().unwrap();
+    fs::create_dir(chart.path().join("templates")).unwrap();
+    fs::write(chart.path().join("Chart.yaml"), "{apiVersion: v2, name: ranks, version: 1.0.0}").unwrap();
+    fs::write(chart.path().join("templates/redis.yaml"), serde_json::to_string_pretty(&ranks).unwrap()).unwrap();
+    let upgrade = format!("helm4 upgrade --install ranks {} -n made", chart.path().display());
+
+    shop.shell("kubectl label namespace made plimsoll.dev/mode=off").done();
+    let dry_run = ["create", "--dry-run=server", "-n", "made", "-o", "json", "-f", "-"];
+    wait_until("the webhook to skip the namespace", PATIENCE, || {
+        let out = cluster.kubectl(&dry_run, &ranks.to_string()).stdout;
+        if out.contains("ranks") && !out.contains("maxmemory") { Ok(()) } else { Err(out) }
+    });
+    shop.shell(&upgrade).done();
+    cluster.apply("made", &child(shop, &ranks, "ranks", "ranks", IMAGE).to_string());
+    shop.await_output("kubectl get pod ranks-0 -n made --no-headers", "1/1");
+    shop.await_output("plimsoll adopt redis/ranks -n made | tr -s ' \\n' ' '", "add plimsoll.dev/adopt and");
+    shop.shell("kubectl label namespace made plimsoll.dev/mode-").done();
+
+    shop.await_output("plimsoll adopt redis/ranks -n made --apply --now --yes", "1 waiting for a rollout");
+    let before = cluster.get("redis", "made", "ranks");
+    assert!(before["spec"].to_string().contains("plimsoll.dev/measured"), "{before}");
+    shop.shell(&upgrade).done();
+    let after = cluster.get("redis", "made", "ranks");
+    assert_eq!((&after["spec"], copied_annotations(&after)), (&before["spec"], copied_annotations(&before)));
+    assert_eq!(after["metadata"]["annotations"]["plimsoll.dev/adopt"], "true");
     shop.shell("kubectl delete statefulsets --all -n made").done();
 }
