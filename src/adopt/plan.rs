@@ -11,14 +11,14 @@ use super::masters::MasterMemory;
 use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
-use crate::cluster::{Annotator, ClusterReader, ReadError};
+use crate::cluster::{ClusterReader, ReadError};
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, StuckPod, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
 use crate::policy::Policies;
 use crate::report::{TemplateOwner, describe_amounts};
-use crate::rules::maxmemory::size::{self, MAXMEMORY};
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Measurement, advise_annotation};
 use crate::workload::{Container, Role};
 
@@ -143,7 +143,6 @@ impl AdoptionPlan {
             link_replicas_to_masters_and_update_decisions(&mut entries);
         }
         hold_back_incomplete_resources(&mut entries);
-        find_written_maxmemory(&mut entries, &Annotator(reader.clone())).await?;
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, was_shown: false, command: options.command })
     }
 
@@ -207,22 +206,6 @@ pub(super) fn group_by_stored_object(entries: &mut [WorkloadAdoptionPlan]) -> Ve
         groups.entry(ObjectRef::of(&entry.subject.stored)).or_default().push(entry);
     }
     groups.into_values().collect()
-}
-
-/// Tells the maxmemory that an earlier run wrote into a resource from the owner's, by the field's manager.
-async fn find_written_maxmemory(entries: &mut [WorkloadAdoptionPlan], annotator: &Annotator) -> Result<(), ReadError> {
-    for group in group_by_stored_object(entries) {
-        let Some(subject) = group.first().map(|entry| &entry.subject) else { continue };
-        let (Some(field), Some(_)) = (&subject.lasting_field, &subject.measurement) else { continue };
-        let value = field.read_effective_value(&subject.stored);
-        let bytes = value.and_then(|value| size::parse_redis_size(value.as_str()?));
-        if bytes.is_some() && annotator.is_only_owner(&subject.stored, &field.display_path()).await? {
-            for entry in group {
-                entry.subject.written_maxmemory = bytes;
-            }
-        }
-    }
-    Ok(())
 }
 
 /// Holds back the components of each resource that also has one which can't be adopted yet.

@@ -45,7 +45,7 @@ pub(super) struct AdoptionCandidate {
     pub(super) blocking_component: Option<String>,
     /// The field of the resource that `--now` writes, because the servers also read it at their start.
     pub(super) lasting_field: Option<ResourceField>,
-    /// The bytes in that field, if `adopt` wrote them and nobody has taken them over.
+    /// For an undo, the bytes in that field, if `adopt` wrote them and nobody has taken them over.
     pub(super) written_maxmemory: Option<u64>,
     /// The path of the resource's list that keeps the annotations out of its Pods.
     pub(super) ignore_list: Option<String>,

@@ -16,7 +16,7 @@ use super::rollout::MaxmemoryAfterRollout;
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
 use super::write::{ConfigWriteError, MaxmemoryWriter};
-use crate::cluster::{Annotator, ClusterReader};
+use crate::cluster::{Annotator, ClusterReader, ReadError};
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey};
 use crate::report::format_count_with_noun;
 use crate::rules::maxmemory::size;
@@ -33,8 +33,19 @@ pub(super) struct IncompleteUndo {
 
 impl AdoptionPlan {
     /// Turns this into a plan for `--undo`, which contains only the workloads that `--apply` has changed.
-    pub(crate) fn into_undo_plan(mut self) -> Self {
+    pub(crate) async fn into_undo_plan(mut self, reader: &ClusterReader) -> Self {
         self.entries.retain(|entry| entry.subject.measurement.is_some() || entry.subject.has_only_peak);
+        let annotator = Annotator(reader.clone());
+        for group in group_by_stored_object(&mut self.entries) {
+            let Some(first) = group.first() else { continue };
+            let written = find_written_maxmemory(&first.subject, &annotator).await;
+            for entry in group {
+                match &written {
+                    Ok(bytes) => entry.subject.written_maxmemory = *bytes,
+                    Err(error) => entry.failures.push(format!("its maxmemory may stay in the resource: {error}")),
+                }
+            }
+        }
         Self { is_undo: true, ..self }
     }
 
@@ -79,7 +90,7 @@ impl AdoptionPlan {
 
 /// Undoes the adoption of the workloads that share one stored object.
 async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerSurvey, annotator: &Annotator) {
-    if !try_remove_written_maxmemory(group, annotator).await {
+    if group.iter().any(|entry| !entry.failures.is_empty()) || !try_remove_written_maxmemory(group, annotator).await {
         return;
     }
     let Some(stored) = group.first().map(|entry| Arc::clone(&entry.subject.stored)) else { return };
@@ -119,17 +130,25 @@ async fn undo_adoption(group: &mut [&mut WorkloadAdoptionPlan], survey: &ServerS
     }
 }
 
+/// Tells the maxmemory that `--now` wrote into a resource from the owner's, by the field's manager.
+async fn find_written_maxmemory(subject: &AdoptionCandidate, annotator: &Annotator) -> Result<Option<u64>, ReadError> {
+    let Some(field) = &subject.lasting_field else { return Ok(None) };
+    let Some(Value::String(value)) = field.read_effective_value(&subject.stored) else { return Ok(None) };
+    let path = format!("{}.{}", field.display_path(), size::MAXMEMORY);
+    Ok(if annotator.is_only_owner(&subject.stored, &path).await? { size::parse_redis_size(&value) } else { None })
+}
+
 /// Removes the maxmemory that `--now` wrote into a resource, before its operator can send it again. Returns false if it stays.
 async fn try_remove_written_maxmemory(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator) -> bool {
     let Some(subject) = group.first().map(|entry| &entry.subject) else { return true };
     let Some((field, bytes)) = subject.lasting_field.clone().zip(subject.written_maxmemory) else { return true };
     let mut patch = json!({});
     field.try_set_value(&mut patch, &Value::Null);
-    if !try_patch(group, annotator, patch, &format!("{} stays", field.display_path())).await {
+    if !try_patch(group, annotator, patch, &format!("its maxmemory stays in {}", field.display_path())).await {
         return false;
     }
     for entry in group {
-        entry.changes.push(format!("removed {}", field.display_path()));
+        entry.changes.push(format!("removed the maxmemory from {}", field.display_path()));
         entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("its maxmemory was removed");
         // A server that has started since then took the value from the resource, and is on no record.
         if let Some(measurement) = &mut entry.subject.measurement {

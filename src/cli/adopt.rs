@@ -171,11 +171,12 @@ impl Adopt {
         progress::start_stage("Querying servers");
         let plan = block_on(async {
             let (survey, reader) = self.connect_to_cluster(access, credentials).await?;
-            AdoptionPlan::query_servers_and_plan(&survey, &reader, &policies, workloads, options)
-                .await
-                .map_err(|error| to_pod_listing_failure(&error))
+            match AdoptionPlan::query_servers_and_plan(&survey, &reader, &policies, workloads, options).await {
+                Ok(plan) if self.undo => Ok(plan.into_undo_plan(&reader).await),
+                planned => planned.map_err(|error| to_pod_listing_failure(&error)),
+            }
         })?;
-        Ok((if self.undo { plan.into_undo_plan() } else { plan }, is_complete))
+        Ok((plan, is_complete))
     }
 
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.

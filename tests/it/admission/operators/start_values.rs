@@ -378,9 +378,11 @@ fn a_resource_whose_pods_can_get_no_start_value_is_told_so() {
 #[test]
 fn a_mirror_and_a_moving_tag_get_a_start_value_beside_the_owners_file() {
     let resource = sending("maxmemory 100mb");
-    for image in
-        ["registry.example.com/mirror/redis:v7.2.6", "registry.example.com/cache", "quay.io/opstree/redis:latest"]
-    {
+    for image in [
+        "registry.example.com/mirror/redis:v7.2.6",
+        "registry.example.com/mirror/redis",
+        "quay.io/opstree/redis:latest",
+    ] {
         let mut child = made_by(&resource, "cart", &json!({"name": "cart", "image": image}));
         assert_eq!(NewPod::admit(&shop(), &child, &[&resource]).start_lines()[0], "maxmemory 116mb", "{image}");
 
