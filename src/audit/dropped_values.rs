@@ -55,7 +55,7 @@ pub(super) fn describe_dropped_maxmemory(findings: &mut [Judged], resource: &Val
     for judged in findings {
         if rules::entry(&judged.finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)) {
             "the resource's CRD has dropped its maxmemory, so a Pod has one only if the webhook gave it a start value"
-                .clone_into(&mut judged.finding.message);
+                .clone_into(&mut judged.finding.problem);
         }
     }
 }
@@ -85,7 +85,7 @@ mod tests {
             let mut findings = set.redis_workloads()[0].judge(&policies);
             describe_dropped_maxmemory(&mut findings, &resource);
             let missing = findings.iter().find(|judged| judged.finding.rule == "maxmemory-missing").unwrap();
-            assert!(missing.finding.message.contains(words), "{}", missing.finding.message);
+            assert!(missing.finding.message().contains(words), "{}", missing.finding.message());
         }
     }
 }
