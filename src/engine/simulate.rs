@@ -73,7 +73,7 @@ impl Outcome {
             assessment.mark_fix_as_safe();
             assessment.withhold_if_delivery_forbidden(&owned);
             if assessment.should_apply_fix(policies) {
-                adoptable.insert(assessment.violation.rule.to_string());
+                adoptable.insert(assessment.finding.rule.to_string());
             }
         }
         if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }

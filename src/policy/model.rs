@@ -12,7 +12,7 @@ use super::memory_size::MemorySize;
 use super::ruleset::Ruleset;
 use crate::purpose::{Purpose, PurposeSource};
 use crate::rules::{
-    self, ConfiguredRule, Derivation, Door, GivenMemory, OutputBufferClass, RuleInfo, Severity, Violation, Writes,
+    self, ConfiguredRule, Derivation, Door, Finding, GivenMemory, OutputBufferClass, RuleInfo, Severity, Writes,
 };
 
 /// A loaded and validated `RedisPolicy` or profile.
@@ -148,7 +148,7 @@ impl Policy {
     }
 
     /// Returns the action and the fallback action for a violation.
-    pub(crate) fn action_and_fallback_for(&self, violation: &Violation) -> (Action, Action) {
+    pub(crate) fn action_and_fallback_for(&self, violation: &Finding) -> (Action, Action) {
         let (action, otherwise) = self.action(&violation.rule, violation.severity);
         if violation.is_never_denied || violation.purpose_source.is_some_and(PurposeSource::is_inferred) {
             // A purpose that was inferred from labels or clients, and not declared, may lead to a patch but never to a
@@ -159,7 +159,7 @@ impl Policy {
     }
 
     /// Returns true if this policy denies a request with this violation, at least when the violation can't be fixed.
-    pub(crate) fn denies_violation_if_unfixed(&self, violation: &Violation) -> bool {
+    pub(crate) fn denies_violation_if_unfixed(&self, violation: &Finding) -> bool {
         self.action_and_fallback_for(violation).1 == Action::Deny
     }
 

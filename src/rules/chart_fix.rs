@@ -5,11 +5,11 @@ use serde_json::Value;
 
 use super::chart_values::ChartKeys;
 use super::context::Context;
-use super::finding::Fix;
+use super::finding::Finding;
+use super::fix::Fix;
 use super::lines::{AdviceSnippet, choose_password_secret_name, replace_manifest_snippets_with_helm_values};
 use super::remedy::{AdviceOption, Decision, choose_separator_between_options};
 use super::step::AdviceStep;
-use super::violation::Violation;
 use crate::workload::{
     ChartRelease, Container, HelmValueEdit, ParentChart, RequiredHelmValue, Role, Topology, Workload,
     find_name_of_matching_bitnami_resources_preset,
@@ -48,7 +48,7 @@ pub(crate) struct ChartFix<'a> {
     pub(super) context: &'a Context<'a>,
     pub(super) object: &'a Value,
     pub(super) workload: &'a Workload,
-    pub(super) finding: &'a Violation,
+    pub(super) finding: &'a Finding,
     pub(super) fix: &'a Fix,
     pub(super) release: ChartRelease,
     /// The container that the finding names, or the first server if the finding names none.
@@ -68,7 +68,7 @@ impl<'a> ChartFix<'a> {
         workload: &'a Workload,
         release: ChartRelease,
         parent: Option<&'a ParentChart>,
-        finding: &'a Violation,
+        finding: &'a Finding,
     ) -> Option<Self> {
         let named = workload.redis_containers().find(|container| finding.container.as_ref() == Some(&container.name));
         let container = named.or_else(|| workload.servers().next())?;

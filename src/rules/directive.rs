@@ -3,7 +3,7 @@
 use super::applicability::Applicability;
 use super::context::Context;
 use super::cost::FixSideEffect;
-use super::finding::{Edit, Fix};
+use super::fix::{Edit, Fix};
 use super::maxmemory::derived::Derived;
 use super::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
 use super::step::AdviceStep;
@@ -136,7 +136,7 @@ mod tests {
     use crate::rules::applicability::Applicability;
     use crate::rules::context::{Context, Lifecycle, OwnedValue, OwnedValues};
     use crate::rules::door::Door;
-    use crate::rules::finding::{Edit, Fix};
+    use crate::rules::fix::{Edit, Fix};
     use crate::rules::maxmemory::derivation::Derivation;
     use crate::rules::remark::{ReasonStyle, format_advice_with_remarks};
     use crate::workload::Workload;

@@ -1,6 +1,6 @@
 //! Computes and compares the gaps of findings. A gap is the relative distance of a checked value from the allowed value.
 
-use super::violation::Finding;
+use super::finding::Finding;
 use crate::workload::{Container, Workload};
 
 /// The tolerance for comparing gaps.

@@ -9,7 +9,7 @@ use super::chart_fix::{ChartTopic, TranslateToHelmValues};
 use super::configured::ConfiguredRule;
 use super::door::Door;
 use super::fault::OutageCause;
-use super::finding::Severity;
+use super::fix::Severity;
 use super::harm::{Harm, ProbeSymptom};
 use super::input::RequiredRuleInput;
 use super::profile::{AUDIT, Profiles};

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use super::applicability::Applicability;
 use super::context::Context;
 use super::door::Door;
-use super::finding::{Edit, Fix, Severity};
+use super::finding::Finding;
+use super::fix::{Edit, Fix, Severity};
 use super::maxmemory::first_limit::{FirstLimit, maxmemory_with_headroom};
 use super::maxmemory::headroom::memory_needed_without_fork;
 use super::maxmemory::limit::{Need, Sizing};
@@ -15,7 +16,6 @@ use super::maxmemory::size::{self, MAXMEMORY};
 use super::remark::ViolationRemark;
 use super::rule::{Described, new_violation};
 use super::scene::Scene;
-use super::violation::Violation;
 use crate::workload::{Answers, Container, LiveServer, MemoryContent, SLOTS, Workload};
 
 /// The maximum number of other affected servers that a message lists by name. Above it, the message gives a count.
@@ -38,7 +38,7 @@ pub(crate) struct ServerProblem {
 /// Checks each running server, and adds one finding for each container name. The finding describes the server with the
 /// worst problem and lists the other affected servers.
 pub(crate) fn check_running_servers<R: Described>(
-    findings: &mut Vec<Violation>,
+    findings: &mut Vec<Finding>,
     workload: &Workload,
     check_server: impl Fn(&LiveServer) -> Option<ServerProblem>,
 ) {
@@ -76,7 +76,7 @@ fn format_other_affected_servers(other_server_names: &[&str]) -> String {
 /// Marks a fix as unsafe if it sets a maxmemory below the data that a running server holds now.
 ///
 /// The added remarks contain no measured size, so that a continuous audit's report stays the same as the data grows.
-pub(crate) fn mark_fix_unsafe_if_data_exceeds_maxmemory(finding: &mut Violation, workload: &Workload) {
+pub(crate) fn mark_fix_unsafe_if_data_exceeds_maxmemory(finding: &mut Finding, workload: &Workload) {
     let mut remarks = Vec::new();
     let Some(fix) = finding.fix.as_mut() else { return };
     for edit in &fix.edits {

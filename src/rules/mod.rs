@@ -25,6 +25,7 @@ mod example;
 mod existing_data;
 mod fault;
 mod finding;
+mod fix;
 mod gap;
 mod harm;
 mod info;
@@ -67,7 +68,6 @@ pub(crate) mod testing;
 mod tests;
 mod topology;
 mod transition;
-mod violation;
 mod weak_points;
 mod withheld;
 
@@ -92,10 +92,12 @@ pub use self::door::Door;
 pub(crate) use self::example::expand_example_to_statefulset;
 pub(crate) use self::existing_data::{has_lasting_volume, has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::fault::OutageCause;
-pub(crate) use self::finding::ALSO_HERE;
+pub use self::finding::Finding;
+pub(crate) use self::finding::{BriefText, ConfigLoadEffect, MessageWithAssumptions, ViolationMessage};
+pub(crate) use self::fix::ALSO_HERE;
 #[doc(hidden)]
-pub use self::finding::Severity;
-pub(crate) use self::finding::{Edit, Fix, Identity};
+pub use self::fix::Severity;
+pub(crate) use self::fix::{Edit, Fix, Identity};
 pub(crate) use self::gap::is_made_worse;
 pub(crate) use self::harm::{Harm, ProbeSymptom};
 pub(crate) use self::info::{Doors, FixSafety, Stage};
@@ -141,8 +143,6 @@ pub(crate) use self::transition::{
     ApplyMode, DeployOptions, DeployTool, DroppedObject, PodReplacement, RefusedUpdateAction, Relocation, Teardown,
     TeardownCause, Transition,
 };
-pub use self::violation::Finding;
-pub(crate) use self::violation::{BriefText, ConfigLoadEffect, MessageWithAssumptions, Violation, ViolationMessage};
 pub(crate) use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group, in the order in which Plimsoll lists them.

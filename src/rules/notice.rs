@@ -1,7 +1,7 @@
 //! Notices, which are findings that come from no rule: unknown facts, expired or unused exceptions, and unused ignore
 //! annotations. No policy sets an action for a notice, so a notice is reported but never denies a request.
 
-use super::finding::Severity;
+use super::fix::Severity;
 use super::info::Doors;
 
 /// The id of a finding about a fact that Plimsoll could not determine.

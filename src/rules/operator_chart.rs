@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{FixSideEffect, Violation, ViolationRemark};
+use super::{Finding, FixSideEffect, ViolationRemark};
 use crate::workload::{OpsTreeChart, ParentChart};
 
 const FILE_FIELD: &str = "additionalRedisConfig";
@@ -23,7 +23,7 @@ impl<'a> OperatorChartMessages<'a> {
         Some(Self { chart, parent })
     }
 
-    pub(crate) fn rewrite(&self, violation: &mut Violation) {
+    pub(crate) fn rewrite(&self, violation: &mut Finding) {
         let advice = violation.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
         let fields: Vec<&str> = split_at_fields(&advice).into_iter().filter(|piece| is_field(piece)).collect();
         violation.rewrite_texts(|text| self.name_values(text));

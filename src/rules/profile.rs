@@ -1,6 +1,6 @@
 //! The actions that the built-in profiles take on each rule's findings. `policies/*.yaml` are generated from these.
 
-use super::finding::Severity;
+use super::fix::Severity;
 
 /// The action that a profile takes on a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

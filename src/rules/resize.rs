@@ -2,12 +2,12 @@
 
 use super::applicability::Applicability;
 use super::directive::DirectiveValue;
-use super::finding::Fix;
+use super::finding::ViolationMessage;
+use super::fix::Fix;
 use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::scene::Scene;
 use super::step::AdviceStep;
-use super::violation::ViolationMessage;
 use crate::kubernetes::{Pointer, Quantity};
 use crate::workload::Container;
 

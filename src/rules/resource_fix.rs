@@ -1,14 +1,14 @@
 //! The input for rules that describe a fix in terms of an operator's custom resource.
 
 use super::context::Context;
-use super::violation::Violation;
+use super::finding::Finding;
 use crate::workload::{Container, Workload};
 
 /// A finding on a component of an operator's custom resource, with the context needed to describe its fix.
 pub(crate) struct ResourceFix<'a> {
     pub(crate) context: &'a Context<'a>,
     pub(crate) workload: &'a Workload,
-    pub(crate) finding: &'a Violation,
+    pub(crate) finding: &'a Finding,
     /// True if the operator would apply a new maxmemory to the running Pods before they get their higher memory limit.
     pub(crate) is_maxmemory_applied_before_limit: bool,
 }

@@ -9,11 +9,11 @@ use serde_json::Value;
 
 use super::configured::ConfiguredRule;
 use super::context::Context;
-use super::finding::{Fix, Identity};
+use super::finding::{Finding, ViolationMessage};
+use super::fix::{Fix, Identity};
 use super::info::RuleInfo;
 use super::resource_fix::ResourceFix;
 use super::scene::Scene;
-use super::violation::{Violation, ViolationMessage};
 use crate::kubernetes::{ObjectRef, Place};
 use crate::workload::{Container, Workload};
 
@@ -29,14 +29,14 @@ pub(crate) trait ModelRule:
     Described + Default + DeserializeOwned + JsonSchema + Debug + Send + Sync + 'static
 {
     /// Adds the rule's findings on a workload. Unknown facts give no finding here, because the engine reports them.
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload);
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload);
 
     /// Adds the findings on an object of the kind [`RuleInfo::fixes_kind`] that is created before any workload refers
     /// to it.
-    fn check_object_without_workload(&self, _findings: &mut Vec<Violation>, _object: &Value) {}
+    fn check_object_without_workload(&self, _findings: &mut Vec<Finding>, _object: &Value) {}
 
     /// Adds the findings of [`Self::check`], and refines their advice with the other objects of the scene.
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
         for finding in findings.iter_mut().skip(earlier_count) {
@@ -49,7 +49,7 @@ pub(crate) trait ModelRule:
     }
 
     /// Returns a fix that uses the scene to improve on the model-only fix of a finding; `None` to keep that fix.
-    fn refine_fix_with_scene(_scene: &Scene, _server: &Container, _finding: &Violation) -> Option<Fix> {
+    fn refine_fix_with_scene(_scene: &Scene, _server: &Container, _finding: &Finding) -> Option<Fix> {
         None
     }
 
@@ -60,12 +60,12 @@ pub(crate) trait ModelRule:
     }
 
     /// Returns a finding of this rule, with the rule's severity.
-    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Violation {
+    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Finding {
         new_violation(&Self::INFO, workload, subject, at, message.into())
     }
 
     /// Returns a finding of this rule on an object to which no workload refers.
-    fn finding_on_object(object: &ObjectRef, subject: &str, at: Place, message: String) -> Violation {
+    fn finding_on_object(object: &ObjectRef, subject: &str, at: Place, message: String) -> Finding {
         violation_of_rule(&Self::INFO, object, subject, at, message.into())
     }
 }
@@ -76,10 +76,10 @@ pub(crate) trait SceneRule:
 {
     /// Adds the findings on the scene's workload. Unknown facts and object lists that could not be read give no
     /// finding.
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>);
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>);
 
     /// Returns a finding of this rule, with the rule's severity.
-    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Violation {
+    fn finding(workload: &Workload, subject: &str, at: Place, message: impl Into<ViolationMessage>) -> Finding {
         new_violation(&Self::INFO, workload, subject, at, message.into())
     }
 }
@@ -91,9 +91,9 @@ fn violation_of_rule(
     subject: &str,
     at: Place,
     message: ViolationMessage,
-) -> Violation {
+) -> Finding {
     let identity = Identity { rule: rule.id.into(), workload: object.clone(), subject: subject.to_owned() };
-    Violation::new(identity, rule.severity, at, message)
+    Finding::new(identity, rule.severity, at, message)
 }
 
 pub(super) fn new_violation(
@@ -102,7 +102,7 @@ pub(super) fn new_violation(
     subject: &str,
     at: Place,
     message: ViolationMessage,
-) -> Violation {
+) -> Finding {
     let mut violation = violation_of_rule(rule, &workload.object, subject, at, message);
     if violation.container.is_none() && workload.containers.iter().any(|container| container.name == subject) {
         violation.container = Some(subject.to_owned());
@@ -121,7 +121,7 @@ pub(super) fn rule_applies_to_workload(rule: &RuleInfo, workload: &Workload) -> 
 pub(super) struct SceneRuleAdapter<R>(pub(super) R);
 
 impl<R: SceneRule> ConfiguredRule for SceneRuleAdapter<R> {
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         if rule_applies_to_workload(&R::INFO, scene.workload()) {
             self.0.check(scene, findings);
         }
@@ -129,11 +129,11 @@ impl<R: SceneRule> ConfiguredRule for SceneRuleAdapter<R> {
 }
 
 impl<R: ModelRule> ConfiguredRule for R {
-    fn check_object_without_workload(&self, findings: &mut Vec<Violation>, object: &Value) {
+    fn check_object_without_workload(&self, findings: &mut Vec<Finding>, object: &Value) {
         ModelRule::check_object_without_workload(self, findings, object);
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         if rule_applies_to_workload(&R::INFO, scene.workload()) {
             ModelRule::check_scene(self, scene, findings);
         }

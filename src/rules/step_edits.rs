@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use super::finding::Edit;
+use super::fix::Edit;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::step::{AdviceStep, preferred_anti_affinity_term};
 use crate::kubernetes::{Inventory, ObjectRef, Place, Pointer, array_at, text_at};

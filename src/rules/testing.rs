@@ -11,10 +11,10 @@ use super::configured::ConfiguredRule;
 use super::context::{Context, Lifecycle};
 use super::door::Door;
 use super::example::expand_example_to_statefulset;
+use super::finding::Finding;
 use super::maxmemory::derivation::Derivation;
 use super::rule::{Described, SceneRule, SceneRuleAdapter};
 use super::scene::Scene;
-use super::violation::Finding;
 use crate::kubernetes::{
     Inventory, Kind, Lookup, NamedClient, ObjectRef, Quantity, Seen, Snapshot, WorkloadsByLabel,
     index_clients_by_service, scalar_to_string,

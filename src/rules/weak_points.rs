@@ -3,7 +3,8 @@
 
 use super::context::Lifecycle;
 use super::door::Door;
-use super::finding::Fix;
+use super::finding::{Finding, ViolationMessage};
+use super::fix::Fix;
 use super::gap::fraction_of;
 use super::maxmemory::buffers::BufferBound;
 use super::maxmemory::disk::SaveLoadSpeed;
@@ -13,7 +14,6 @@ use super::maxmemory::resilient::OutputBufferClass;
 use super::maxmemory::size::{self, MAXMEMORY};
 use super::remedy::AdviceOption;
 use super::scene::Scene;
-use super::violation::{Violation, ViolationMessage};
 use crate::rules::remedy::Suggestion;
 use crate::rules::step::AdviceStep;
 use crate::workload::Container;
@@ -124,8 +124,8 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
     /// such scenario.
     pub(crate) fn report_worst_oom_scenario(
         &self,
-        new_violation: impl FnOnce(ViolationMessage) -> Violation,
-    ) -> Option<Violation> {
+        new_violation: impl FnOnce(ViolationMessage) -> Finding,
+    ) -> Option<Finding> {
         let scenarios = self.list_oom_scenarios();
         let (worst, others) = scenarios.split_first()?;
         let (cause, advice, gap) = match *worst {

@@ -130,12 +130,12 @@ impl AdoptedServer<'_> {
     }
 
     fn is_missing_maxmemory(&self, assessment: &Assessment) -> bool {
-        assessment.violation.subject == self.server.name && assessment.missing_directive() == Some(MAXMEMORY)
+        assessment.finding.subject == self.server.name && assessment.missing_directive() == Some(MAXMEMORY)
     }
 
     fn is_missing_limit(&self, assessment: &Assessment) -> bool {
-        assessment.violation.subject == self.server.name
+        assessment.finding.subject == self.server.name
             && !assessment.fix_edits().is_empty()
-            && rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
+            && rules::entry(&assessment.finding.rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
     }
 }

@@ -16,7 +16,7 @@ pub(crate) struct Assessment<'p> {
     pub(crate) policy: &'p Policy,
     /// The rule's finding. Its fix lacks `withheld` and `no_room`, which [`Assessment::into_finding`] derives from
     /// `withhold_reasons`.
-    pub(crate) violation: Finding,
+    pub(crate) finding: Finding,
     /// The reasons why the fix is withheld, in the order in which they were found.
     pub(crate) withhold_reasons: Vec<WithholdReason>,
     /// True for a master whose replicas are in another workload. Admission doesn't look up those replicas.
@@ -47,12 +47,12 @@ impl FieldWrite {
 
 impl<'p> Assessment<'p> {
     /// Creates the assessment of a rule's finding.
-    pub(crate) fn new(policy: &'p Policy, mut violation: Finding) -> Self {
+    pub(crate) fn new(policy: &'p Policy, mut finding: Finding) -> Self {
         Self {
             component_index: 0,
             policy,
-            withhold_reasons: take_withhold_reasons(&mut violation),
-            violation,
+            withhold_reasons: take_withhold_reasons(&mut finding),
+            finding,
             has_replicas_in_other_workload: false,
             field_writes: Vec::new(),
         }
@@ -61,7 +61,7 @@ impl<'p> Assessment<'p> {
     /// Converts into the finding, with the withhold reasons copied into its fix.
     pub(crate) fn into_finding(mut self) -> Finding {
         // A fix without edits is only advice, so there is nothing to withhold.
-        if let Some(fix) = &mut self.violation.fix
+        if let Some(fix) = &mut self.finding.fix
             && !fix.edits.is_empty()
         {
             fix.withheld = self.withhold_reasons.iter().rev().find_map(WithholdReason::to_withheld);
@@ -72,13 +72,13 @@ impl<'p> Assessment<'p> {
                 .find_map(WithholdReason::capacity_shortage_reason)
                 .map(str::to_owned);
         }
-        self.violation
+        self.finding
     }
 
     /// Adds a reason to withhold the fix. Messages show the last reason.
     pub(crate) fn add_withhold_reason(&mut self, reason: WithholdReason) {
         if reason.makes_fix_unsafe()
-            && let Some(fix) = &mut self.violation.fix
+            && let Some(fix) = &mut self.finding.fix
         {
             fix.applicability = Applicability::Unsafe;
         }
@@ -102,7 +102,7 @@ impl<'p> Assessment<'p> {
     /// Marks the fix as `Safe`, and removes the risks for which it was withheld.
     pub(crate) fn mark_fix_as_safe(&mut self) {
         self.remove_risk_reasons();
-        if let Some(fix) = &mut self.violation.fix {
+        if let Some(fix) = &mut self.finding.fix {
             fix.applicability = Applicability::Safe;
         }
     }
@@ -110,8 +110,8 @@ impl<'p> Assessment<'p> {
     /// Replaces the fix, and replaces the old fix's risks with those of `proposal`.
     pub(crate) fn replace_fix(&mut self, proposal: Fix) {
         self.remove_risk_reasons();
-        self.violation.set_fix(proposal);
-        self.withhold_reasons.extend(take_withhold_reasons(&mut self.violation));
+        self.finding.set_fix(proposal);
+        self.withhold_reasons.extend(take_withhold_reasons(&mut self.finding));
     }
 
     fn remove_risk_reasons(&mut self) {
@@ -146,13 +146,13 @@ impl<'p> Assessment<'p> {
 
     /// Returns the directive that the finding reports as missing, and that its fix adds.
     pub(crate) fn missing_directive(&self) -> Option<&'static str> {
-        rules::entry(&self.violation.rule)?.info.adds_directive
+        rules::entry(&self.finding.rule)?.info.adds_directive
     }
 
     /// Returns the directive that makes this finding relevant. The finding is reported when another fix adds that
     /// directive.
     pub(crate) fn directive_that_makes_finding_relevant(&self) -> Option<&'static str> {
-        rules::entry(&self.violation.rule)?.info.reported_with
+        rules::entry(&self.finding.rule)?.info.reported_with
     }
 
     pub(crate) fn fix_writes_operator_field(&self, field: &ResourceField) -> bool {
@@ -160,26 +160,26 @@ impl<'p> Assessment<'p> {
     }
 
     pub(crate) fn has_safe_fix(&self) -> bool {
-        self.violation.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
+        self.finding.fix.as_ref().is_some_and(|fix| fix.applicability == Applicability::Safe)
     }
 
     /// Returns true if the policy's action for the finding is `mutate`.
     pub(crate) fn is_policy_action_mutate(&self) -> bool {
-        self.policy.action_and_fallback_for(&self.violation).0 == Action::Mutate
+        self.policy.action_and_fallback_for(&self.finding).0 == Action::Mutate
     }
 
     pub(crate) fn fix_edits(&self) -> &[Edit] {
-        self.violation.fix.as_ref().map_or(&[], |fix| &fix.edits)
+        self.finding.fix.as_ref().map_or(&[], |fix| &fix.edits)
     }
 
     /// Returns the title of the exception that covers the finding.
     pub(crate) fn find_exception_title(&self, policies: &Policies) -> Option<String> {
-        policies.find_unexpired_exception_waiving_finding(self.policy, &self.violation).map(Exception::title)
+        policies.find_unexpired_exception_waiving_finding(self.policy, &self.finding).map(Exception::title)
     }
 
     /// Returns true if the policy allows the fix, regardless of the mode and of which object the fix changes.
     pub(crate) fn is_fix_allowed_by_policy(&self, policies: &Policies) -> bool {
-        let Some(fix) = &self.violation.fix else { return false };
+        let Some(fix) = &self.finding.fix else { return false };
         let is_forbidden =
             self.capacity_shortage_reason().is_some() || (fix.replaces && self.policy.replaces == Replaces::Deny);
         self.has_safe_fix()
@@ -198,7 +198,7 @@ impl<'p> Assessment<'p> {
     /// Returns true if the fix changes another object. Admission can't apply such a fix, because it never writes to the
     /// cluster.
     pub(crate) fn fix_changes_other_objects(&self) -> bool {
-        let workload = &self.violation.workload;
+        let workload = &self.finding.workload;
         self.fix_edits().iter().any(|edit| matches!(edit, Edit::Set { object: Some(object), .. } if object != workload))
     }
 
@@ -217,9 +217,9 @@ impl<'p> Assessment<'p> {
 }
 
 /// Removes `withheld` and `no_room` from the finding's fix, and returns them as withhold reasons.
-fn take_withhold_reasons(violation: &mut Finding) -> Vec<WithholdReason> {
+fn take_withhold_reasons(finding: &mut Finding) -> Vec<WithholdReason> {
     let mut reasons = Vec::new();
-    if let Some(fix) = &mut violation.fix {
+    if let Some(fix) = &mut finding.fix {
         reasons.extend(fix.withheld.take().map(WithholdReason::Risk));
         reasons.extend(fix.no_room.take().map(WithholdReason::NoCapacity));
     }
@@ -242,8 +242,8 @@ mod tests {
         let workload = ObjectRef::new("apps/v1", "StatefulSet", "shop", "cart");
         let at = Place::new(workload.clone(), Pointer::root());
         let identity = Identity { rule: "memory-request-below-limit".into(), workload, subject: "redis".to_owned() };
-        let violation = Finding::new(identity, Severity::High, at, String::new()).with_fix(fix);
-        Assessment::new(policies.of(&Target::namespace("shop")), violation)
+        let finding = Finding::new(identity, Severity::High, at, String::new()).with_fix(fix);
+        Assessment::new(policies.of(&Target::namespace("shop")), finding)
     }
 
     fn withheld(why: &str) -> Withheld {
@@ -297,7 +297,7 @@ mod tests {
         let mut assessment = assess(&policies, raise_request());
         assessment.withhold_fix_as_risky("data", false);
         assessment.add_withhold_reason(WithholdReason::NoCapacity("quota".to_owned()));
-        assessment.violation.make_fix_manual();
+        assessment.finding.make_fix_manual();
         assert_eq!(assessment.capacity_shortage_reason(), None);
         assert_eq!(assessment.into_finding().fix, Some(Fix::display("raise the request")));
     }

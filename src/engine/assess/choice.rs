@@ -53,7 +53,7 @@ impl Assessor<'_, '_> {
             }
             choice.reasons
         } else {
-            let (container, maxmemory) = find_maxmemory_in_fix(&assessment.violation).unzip();
+            let (container, maxmemory) = find_maxmemory_in_fix(&assessment.finding).unzip();
             if let Some(risk) = self.find_risks(assessment, assessed, container).find_first(maxmemory) {
                 self.withhold_for_reason(assessment, assessed, risk);
             }
@@ -76,13 +76,13 @@ impl Assessor<'_, '_> {
         let mut past = Past { is_left_alone: true, ..Past::read(history.find_old(component), None, &server.name) };
         // Only the patch of a Pod template restores a revision, or a value that the rule finds unsafe.
         if let (Scope::Patching, Some(stored)) = (self.scope, history.stored) {
-            let (_, otherwise) = policy.action(&assessment.violation.rule, assessment.violation.severity);
+            let (_, otherwise) = policy.action(&assessment.finding.rule, assessment.finding.severity);
             past = Past::read(history.find_old(component), history.rollback_revision, &server.name);
             past.is_left_alone =
                 policy.derivation.existing == Existing::Keep && (!stored.has_mark() || otherwise == Action::Deny);
         }
         past.deleted = history.find_container_before_deletion(component, &server.name).and_then(Earlier::from_server);
-        let proposed = find_maxmemory_in_fix(&assessment.violation).map(|(_, bytes)| bytes);
+        let proposed = find_maxmemory_in_fix(&assessment.finding).map(|(_, bytes)| bytes);
         ServerFacts {
             past,
             risks: self.find_risks(assessment, assessed, Some(&server.name)),
@@ -95,7 +95,7 @@ impl Assessor<'_, '_> {
     fn find_risks(&self, assessment: &Assessment, assessed: &AssessedComponent, bounded: Option<&str>) -> Risks {
         let AssessedComponent { resource, component, policy, context, purpose } = assessed;
         let is_cache = purpose.as_ref().is_some_and(|purpose| purpose.is_declared() && purpose.value == Purpose::Cache);
-        let mut costs = assessment.violation.remarks.iter().filter_map(ViolationRemark::as_cost);
+        let mut costs = assessment.finding.remarks.iter().filter_map(ViolationRemark::as_cost);
         Risks {
             is_purpose_misspelt: may_drop_data_of_misspelt_purpose(assessment, context, component.object(resource)),
             measured: bounded.and_then(|container| self.find_measured_data(resource, component, container)),
@@ -108,10 +108,10 @@ impl Assessor<'_, '_> {
 
     fn find_vetoes(&self, assessment: &Assessment, assessed: &AssessedComponent) -> Vetoes {
         let ran_without = self.history.rollback_revision.is_some_and(|revision| {
-            let is_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit)
+            let is_limit = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Limit)
                 && assessment.is_policy_action_mutate();
             let path = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH));
-            path.is_some_and(|path| revision.ran_without_setting(&Key::directive(&assessment.violation.subject, path)))
+            path.is_some_and(|path| revision.ran_without_setting(&Key::directive(&assessment.finding.subject, path)))
         });
         Vetoes {
             is_opted_out: self.is_opted_out_of_fix(assessment, assessed),
@@ -127,7 +127,7 @@ impl Assessor<'_, '_> {
         assessment: &Assessment,
         assessed: &AssessedComponent,
     ) -> Option<Purpose> {
-        let (context, name) = (&assessed.context, &assessment.violation.subject);
+        let (context, name) = (&assessed.context, &assessment.finding.subject);
         let purpose = assessed.purpose.as_ref()?;
         let server = assessed.component.model.servers().find(|server| server.name == *name)?;
         let stored = context.old.and_then(|old| old.servers().find(|old| old.name == *name));
@@ -143,12 +143,12 @@ impl Assessor<'_, '_> {
         if self.door != Door::Admission || !is_opted_out(assessed.resource) || !assessment.is_policy_action_mutate() {
             return false;
         }
-        let (policy, violation) = (assessment.policy, &assessment.violation);
+        let (policy, finding) = (assessment.policy, &assessment.finding);
         // A chosen value replaces `maxmemory 0`, even if the rule had only advice.
         let config = find_server_without_maxmemory(assessment, assessed).and_then(|server| server.config.as_ref());
-        let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces)
+        let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces)
             || config.is_some_and(|config| config.directive(MAXMEMORY).value().is_some());
-        let is_demanded = policy.action(&violation.rule, violation.severity).1 == Action::Deny
+        let is_demanded = policy.action(&finding.rule, finding.severity).1 == Action::Deny
             || (replaces && policy.replaces == Replaces::Deny);
         !is_demanded || self.policies.effective_mode_of_policy(policy) != Mode::Enforce
     }
@@ -156,8 +156,7 @@ impl Assessor<'_, '_> {
     /// Marks a fix as safe if it restores a value that the server ran with, on the same data, before its workload was
     /// deleted.
     fn mark_fix_safe_if_value_ran_before_deletion(&self, assessment: &mut Assessment, component: &ComponentModel) {
-        let Some(previous) = self.history.find_container_before_deletion(component, &assessment.violation.subject)
-        else {
+        let Some(previous) = self.history.find_container_before_deletion(component, &assessment.finding.subject) else {
             return;
         };
         if assessment.has_safe_fix() || assessment.withhold_reasons.contains(&WithholdReason::ContainerReadsRequest) {
@@ -169,7 +168,7 @@ impl Assessor<'_, '_> {
                 prior.is_some_and(|prior| prior.value().is_some_and(|prior| prior.value == *value))
             }
             [Edit::Set { value, .. }, ..]
-                if setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit) =>
+                if setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Limit) =>
             {
                 previous.memory.limit_bytes().is_some_and(|prior| Some(prior) <= parse_quantity_as_bytes(value))
             }
@@ -191,14 +190,14 @@ impl Assessor<'_, '_> {
             (Reason::OptedOut, _) => assessment.add_withhold_reason(WithholdReason::OptedOut),
             (Reason::WouldEvict(_), Some(purpose)) => {
                 if assessment.is_fix_allowed_by_policy(self.policies) {
-                    assessment.violation.purpose_source = Some(purpose.source);
+                    assessment.finding.purpose_source = Some(purpose.source);
                 }
                 let server =
-                    assessed.component.model.servers().find(|server| server.name == assessment.violation.subject);
+                    assessed.component.model.servers().find(|server| server.name == assessment.finding.subject);
                 let eviction = server.and_then(find_evicting_maxmemory_policy);
                 if !eviction.is_some_and(|policy| purpose.is_application_default_eviction_policy(&policy.value)) {
                     let advice = "first set `maxmemory-policy noeviction`".to_owned();
-                    assessment.violation.remarks.push(ViolationRemark::Caveat(advice));
+                    assessment.finding.remarks.push(ViolationRemark::Caveat(advice));
                 }
             }
             _ => {}
@@ -216,7 +215,7 @@ fn find_server_without_maxmemory<'a>(
     if assessment.missing_directive() != Some(MAXMEMORY) {
         return None;
     }
-    assessed.component.model.servers().find(|server| server.name == assessment.violation.subject)
+    assessed.component.model.servers().find(|server| server.name == assessment.finding.subject)
 }
 
 /// Adds to a fix that writes maxmemory what happens if the volume holds more, and the way back.
@@ -225,7 +224,7 @@ fn add_cost_for_old_data(assessment: &mut Assessment) {
         && name == MAXMEMORY
         && let Some(maxmemory) = size::parse_redis_size(value)
     {
-        assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::StartsFull { maxmemory }));
+        assessment.finding.remarks.push(ViolationRemark::Cost(FixSideEffect::StartsFull { maxmemory }));
     }
 }
 
@@ -237,7 +236,7 @@ fn replace_maxmemory_in_fix(assessment: &mut Assessment, context: &Context, serv
         value = value.derived(limit, by);
     }
     assessment.replace_fix(Fix::for_setting_directive(context, server, MAXMEMORY, value, Vec::new()));
-    assessment.violation.take_cost_remarks(); // The server already ran with a maxmemory, so the fix adds no cost.
+    assessment.finding.take_cost_remarks(); // The server already ran with a maxmemory, so the fix adds no cost.
     if !assessment.fix_edits().is_empty() {
         assessment.mark_fix_as_safe();
     }

@@ -9,7 +9,7 @@ use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{ADOPT, Edit, Finding, Measurement, Violation, has_no_maxmemory};
+use crate::rules::{ADOPT, Edit, Finding, Measurement, has_no_maxmemory};
 
 impl Assessor<'_, '_> {
     /// Returns the size of the data in a running server that has had no maxmemory.
@@ -27,7 +27,7 @@ impl Assessor<'_, '_> {
     }
 
     /// Warns of each first maxmemory that an adopted workload gets without a recent measurement.
-    pub(crate) fn warn_of_unmeasured_first_maxmemory(&self, fixed: &[Violation], resource: &Value) -> Vec<String> {
+    pub(crate) fn warn_of_unmeasured_first_maxmemory(&self, fixed: &[Finding], resource: &Value) -> Vec<String> {
         let (Some(old), true) = (
             self.history.old_components.first(),
             has_adopt_annotation(resource) && self.history.rollback_revision.is_none(),
@@ -37,7 +37,7 @@ impl Assessor<'_, '_> {
         let measurement = self.find_data_size_measurement(resource);
         let namespace = quote_for_shell(&old.model.object.namespace);
         let mut warnings = Vec::new();
-        let bounded = fixed.iter().filter_map(|violation| find_maxmemory_in_fix(violation));
+        let bounded = fixed.iter().filter_map(|finding| find_maxmemory_in_fix(finding));
         for (container, bytes) in bounded.filter(|(container, _)| self.is_first_maxmemory(old, container)) {
             let caveat = match measurement.as_ref().filter(|measurement| measurement.data.contains_key(container)) {
                 Some(measurement) => match self.policies.now.and_then(|now| measurement.age_in_days_if_stale(now)) {

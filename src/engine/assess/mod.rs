@@ -51,7 +51,7 @@ impl<'p> Assessor<'p, '_> {
                 for assessment in &mut assessments {
                     // Other scopes keep the edits, because `plimsoll fix` may still write them into a ConfigMap.
                     if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {
-                        assessment.violation.make_fix_manual();
+                        assessment.finding.make_fix_manual();
                     }
                 }
             }
@@ -109,10 +109,10 @@ impl<'p> Assessor<'p, '_> {
         for found in list_overriding_maxmemory(self.policies, policy, assessed.resource, model, self.surroundings) {
             let subject = format!("{}/own-maxmemory", found.server.name);
             let message = found.to_clauses(&model.object).join("; ");
-            let mut violation =
+            let mut finding =
                 new_unknown_fact_violation(model, &subject, model.place(found.server.at.clone()), message.into());
-            violation.needs = Some(found.unread.clone());
-            assessments.push(Assessment::new(policy, violation));
+            finding.needs = Some(found.unread.clone());
+            assessments.push(Assessment::new(policy, finding));
         }
         assessments
     }
@@ -162,7 +162,7 @@ impl<'p> Assessor<'p, '_> {
         let is_name_guessed = component_model.model.object.namespace == "default"
             && self.rendering.is_some_and(|facts| facts.values.is_some());
         for assessment in assessments.iter_mut() {
-            assessment.violation.add_precautions_to_suggestions(context, updated, is_name_guessed);
+            assessment.finding.add_precautions_to_suggestions(context, updated, is_name_guessed);
         }
         // Admission skips the prediction, because reading the workload again for each alternative would slow the
         // webhook down.
@@ -182,11 +182,11 @@ impl<'p> Assessor<'p, '_> {
 /// Warns that a rollout loses the keys, in each piece of advice about a container or the Pod template.
 fn add_rollout_risk_to_advice_about_pods(assessments: &mut [Assessment], workload: &Workload) {
     const RISK: &str = "any rollout loses the keys, because all Pods stop at once and none keeps files";
-    for Assessment { violation, .. } in assessments {
+    for Assessment { finding, .. } in assessments {
         let is_about_pods =
-            violation.container.is_some() || violation.at.at.as_str().starts_with(workload.template.as_str());
-        if is_about_pods && violation.fix.is_some() {
-            violation.remarks.push(ViolationRemark::Risk(RISK.to_owned()));
+            finding.container.is_some() || finding.at.at.as_str().starts_with(workload.template.as_str());
+        if is_about_pods && finding.fix.is_some() {
+            finding.remarks.push(ViolationRemark::Risk(RISK.to_owned()));
         }
     }
 }

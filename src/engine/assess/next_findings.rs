@@ -14,7 +14,7 @@ use crate::engine::resource::ComponentModel;
 use crate::patch::suggested::apply_edit;
 use crate::policy::{Action, ShownAdvice};
 use crate::rules::{
-    self, AdviceOption, Edit, Severity, SuggestionTarget, Violation, ViolationRemark, is_made_worse,
+    self, AdviceOption, Edit, Finding, Severity, SuggestionTarget, ViolationRemark, is_made_worse,
     rule_id_if_master_outgrows_replicas,
 };
 use crate::workload::Surroundings;
@@ -33,12 +33,12 @@ impl<'p> Assessor<'p, '_> {
     ) {
         let AssessedComponent { resource, component: old, policy, .. } = *assessed;
         for index in 0..assessments.len() {
-            let Assessment { violation, has_replicas_in_other_workload: has_replicas, .. } = &assessments[index];
-            if !is_advice_shown(violation, self.policies.shown_advice) {
+            let Assessment { finding, has_replicas_in_other_workload: has_replicas, .. } = &assessments[index];
+            if !is_advice_shown(finding, self.policies.shown_advice) {
                 continue;
             }
             let (mut new_rules, mut worsened_rules) = (BTreeSet::new(), BTreeSet::new());
-            for edits in list_edits_affecting_other_rules(violation, assessed, self.surroundings) {
+            for edits in list_edits_affecting_other_rules(finding, assessed, self.surroundings) {
                 new_rules.extend(rule_id_if_master_outgrows_replicas(&old.model, *has_replicas, &edits));
                 let Some((object, new)) = apply_edits_to_copy(&edits, assessed, self.surroundings) else { continue };
                 let resource = if old.component().is_some() { resource } else { &*object };
@@ -47,19 +47,19 @@ impl<'p> Assessor<'p, '_> {
                 let changed = AssessedComponent { resource, component: &new, policy, context, purpose };
                 let found = Assessor { scope: Scope::Builtin, ..*self }.run_rules(&changed);
                 for next in found.iter().filter(|next| is_enabled_with_medium_or_high_severity(next)) {
-                    let next = &next.violation;
+                    let next = &next.finding;
                     let known: Vec<&Assessment> = assessments
                         .iter()
-                        .filter(|known| is_enabled_with_medium_or_high_severity(known) && known.violation.is_same(next))
+                        .filter(|known| is_enabled_with_medium_or_high_severity(known) && known.finding.is_same(next))
                         .collect();
                     if known.is_empty() {
                         new_rules.insert(next.rule.clone());
-                    } else if known.iter().all(|known| is_made_worse(&known.violation, next, &old.model, &new.model)) {
+                    } else if known.iter().all(|known| is_made_worse(&known.finding, next, &old.model, &new.model)) {
                         worsened_rules.insert(next.rule.clone());
                     }
                 }
             }
-            let remarks = &mut assessments[index].violation.remarks;
+            let remarks = &mut assessments[index].finding.remarks;
             if !new_rules.is_empty() {
                 remarks.push(ViolationRemark::FollowUpRules(new_rules.into_iter().collect()));
             }
@@ -70,32 +70,31 @@ impl<'p> Assessor<'p, '_> {
     }
 }
 
-fn is_advice_shown(violation: &Violation, shown: ShownAdvice) -> bool {
-    let has_harm = || rules::entry(&violation.rule).is_some_and(|entry| entry.info.harm.is_some());
-    shown == ShownAdvice::All || (shown == ShownAdvice::Urgent && violation.severity == Severity::High && has_harm())
+fn is_advice_shown(finding: &Finding, shown: ShownAdvice) -> bool {
+    let has_harm = || rules::entry(&finding.rule).is_some_and(|entry| entry.info.harm.is_some());
+    shown == ShownAdvice::All || (shown == ShownAdvice::Urgent && finding.severity == Severity::High && has_harm())
 }
 
-fn is_enabled_with_medium_or_high_severity(Assessment { violation, policy, .. }: &Assessment) -> bool {
-    violation.severity >= Severity::Medium && policy.action_and_fallback_for(violation).0 != Action::Off
+fn is_enabled_with_medium_or_high_severity(Assessment { finding, policy, .. }: &Assessment) -> bool {
+    finding.severity >= Severity::Medium && policy.action_and_fallback_for(finding).0 != Action::Off
 }
 
 /// Lists the edits of each alternative fix that may affect other rules.
 fn list_edits_affecting_other_rules(
-    violation: &Violation,
+    finding: &Finding,
     assessed: &AssessedComponent,
     surroundings: Surroundings,
 ) -> Vec<Vec<Edit>> {
     let (model, object) = (&assessed.component.model, assessed.component.object(assessed.resource));
     let mut alternatives = Vec::new();
     // A fix that adds a directive leads to no new finding: the other rules already calculate with its value.
-    let adds_directive = rules::entry(&violation.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
-    if violation.options().is_empty() && !adds_directive {
-        alternatives.extend(violation.fix.as_ref().map(|fix| fix.edits.clone()));
+    let adds_directive = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive.is_some());
+    if finding.options().is_empty() && !adds_directive {
+        alternatives.extend(finding.fix.as_ref().map(|fix| fix.edits.clone()));
     }
-    if let Some(recipient) =
-        SuggestionTarget::new(model, object, surroundings.inventory, violation.container.as_deref())
+    if let Some(recipient) = SuggestionTarget::new(model, object, surroundings.inventory, finding.container.as_deref())
     {
-        let suggestions = violation.options().iter().filter_map(AdviceOption::as_suggestion);
+        let suggestions = finding.options().iter().filter_map(AdviceOption::as_suggestion);
         alternatives.extend(suggestions.filter_map(|suggestion| recipient.list_edits_for_steps(&suggestion.steps)));
     }
     for edits in &mut alternatives {

@@ -49,7 +49,7 @@ pub(crate) fn would_maxmemory_start_eviction(purpose: &KnownPurpose, server: &Co
 /// applies, because an OOM kill loses more.
 pub(super) fn adapt_costs_to_purpose(assessments: &mut [Assessment], scene: &Scene) {
     for assessment in assessments {
-        for remark in &mut assessment.violation.remarks {
+        for remark in &mut assessment.finding.remarks {
             if let ViolationRemark::Cost(cost @ FixSideEffect::ActivatesEviction(_)) = remark
                 && let Some(risk) = scene.describe_eviction_risk()
             {
@@ -65,7 +65,7 @@ pub(super) fn adapt_costs_to_purpose(assessments: &mut [Assessment], scene: &Sce
 /// Returns true if a directive drops data and the purpose annotation is misspelt, so that the server may be a queue.
 pub(super) fn may_drop_data_of_misspelt_purpose(assessment: &Assessment, context: &Context, object: &Value) -> bool {
     let [Edit::Directive { container, name, .. }] = assessment.fix_edits() else { return false };
-    let mut costs = assessment.violation.remarks.iter().filter_map(ViolationRemark::as_cost);
+    let mut costs = assessment.finding.remarks.iter().filter_map(ViolationRemark::as_cost);
     let drops_data = costs.any(|cost| {
         matches!(
             cost,
@@ -108,7 +108,7 @@ pub(super) fn drop_inapplicable_cache_only_findings(
 }
 
 fn is_cache_only_rule(policy: &Policy, assessment: &Assessment) -> bool {
-    policy.rules.get(assessment.violation.rule.as_str()).is_some_and(|setting| setting.is_only_for_caches)
+    policy.rules.get(assessment.finding.rule.as_str()).is_some_and(|setting| setting.is_only_for_caches)
 }
 
 /// Drops the findings that don't apply to the server's purpose. Any user can write the purpose annotation, so a finding
@@ -120,27 +120,27 @@ pub(super) fn drop_findings_waived_by_purpose(
     purpose: &KnownPurpose,
 ) {
     let is_cache = purpose.is_cache_by_declaration_or_labels();
-    let has_denial_from_purpose = assessments.iter().any(|Assessment { violation, .. }| {
-        violation.purpose_source.is_some() && policy.denies_violation_if_unfixed(violation)
+    let has_denial_from_purpose = assessments.iter().any(|Assessment { finding, .. }| {
+        finding.purpose_source.is_some() && policy.denies_violation_if_unfixed(finding)
     });
-    assessments.retain(|Assessment { violation, .. }| {
-        let is_about_durability = rules::entry(&violation.rule).is_some_and(|entry| entry.info.is_about_durability);
+    assessments.retain(|Assessment { finding, .. }| {
+        let is_about_durability = rules::entry(&finding.rule).is_some_and(|entry| entry.info.is_about_durability);
         let is_needless = is_cache && is_about_durability;
-        if !violation.is_waived && !is_needless {
+        if !finding.is_waived && !is_needless {
             return true;
         }
         let is_lifted = is_needless || (is_about_durability && has_denial_from_purpose);
-        policy.denies_violation_if_unfixed(violation) && !is_lifted
+        policy.denies_violation_if_unfixed(finding) && !is_lifted
     });
     // An eviction policy that Plimsoll's policy explicitly adds overrides the default eviction policy for a cache.
     let adds_eviction = |assessment: &Assessment| assessment.missing_directive() == Some(MAXMEMORY_POLICY);
     let has_explicit_eviction = assessments.iter().any(|assessment| {
         adds_eviction(assessment)
-            && assessment.violation.purpose_source.is_none()
+            && assessment.finding.purpose_source.is_none()
             && assessment.is_policy_action_mutate()
             && !assessment.fix_edits().is_empty()
     });
     if has_explicit_eviction {
-        assessments.retain(|assessment| !adds_eviction(assessment) || assessment.violation.purpose_source.is_none());
+        assessments.retain(|assessment| !adds_eviction(assessment) || assessment.finding.purpose_source.is_none());
     }
 }

@@ -55,11 +55,11 @@ impl Assessor<'_, '_> {
             let is_applied = assessment.is_fix_allowed_by_policy(self.policies);
             let mut fixed = patched.clone();
             let should_skip = !is_applied && namespace.unseen.is_some();
-            if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.violation) != Ok(true) {
+            if should_skip || patch::apply_fix(&mut fixed, Some(workload), &assessment.finding) != Ok(true) {
                 continue;
             }
             let mut objection = namespace.find_quota_or_limit_range_objection(&patched, &fixed);
-            if objection.is_none() && setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request) {
+            if objection.is_none() && setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Request) {
                 objection = namespace.find_blocked_rollout(&patched, &fixed);
             }
             if let Some(reason) = objection {
@@ -119,7 +119,7 @@ fn withhold_fixes_that_enter_quota(
         if is_memory_fix_with_mutate_action(assessment) && assessment.capacity_shortage_reason().is_none() {
             if is_only_advice {
                 // A fix that fails adds no memory.
-                let _ = patch::apply_fix(&mut patched, Some(workload), &assessment.violation);
+                let _ = patch::apply_fix(&mut patched, Some(workload), &assessment.finding);
             }
             fixes.push(assessment);
         }

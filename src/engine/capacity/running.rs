@@ -14,7 +14,7 @@ use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{Pointer, json, scalar_to_string};
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
 use crate::patch::{self, Key, Mark};
-use crate::rules::{Edit, Existing, Finding, Violation, ViolationRemark};
+use crate::rules::{Edit, Existing, Finding, ViolationRemark};
 use crate::workload::declared_pod_request;
 
 impl Assessor<'_, '_> {
@@ -44,7 +44,7 @@ impl Assessor<'_, '_> {
         let Some(old) = old else { return }; // A newly added component has no running Pods.
         let object = component.object(resource);
         for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
-            let Some((key, at)) = find_request_set_by_fix(&assessment.violation, object) else { continue };
+            let Some((key, at)) = find_request_set_by_fix(&assessment.finding, object) else { continue };
             let request = if key.is_of_pod() {
                 component.model.pod_request_bytes()
             } else {
@@ -78,7 +78,7 @@ impl Assessor<'_, '_> {
             if let Some(entry) =
                 revision.mark.entries.get(&key).filter(|entry| request < parse_quantity_as_bytes(&entry.set))
             {
-                cap_request_fix(&mut assessment.violation, &entry.set, "this revision");
+                cap_request_fix(&mut assessment.finding, &entry.set, "this revision");
             } else {
                 assessment.withhold_fix_as_risky("this revision ran with it", false);
                 assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
@@ -95,7 +95,7 @@ impl Assessor<'_, '_> {
         component: &ComponentModel,
     ) {
         for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
-            let Some((key, _)) = find_request_set_by_fix(&assessment.violation, component.object(resource)) else {
+            let Some((key, _)) = find_request_set_by_fix(&assessment.finding, component.object(resource)) else {
                 continue;
             };
             let was_lower = if key.is_of_pod() {
@@ -134,17 +134,17 @@ impl Assessor<'_, '_> {
 fn keep_requests_of_synced_pod(assessments: &mut [Assessment], pod: &Value) {
     let is_request = |edit: &Edit| matches!(edit, Edit::Set { at, .. } if at.as_str().contains("/resources/requests/"));
     for assessment in assessments.iter_mut().filter(|assessment| assessment.has_safe_fix()) {
-        if find_request_set_by_fix(&assessment.violation, pod).is_some() {
+        if find_request_set_by_fix(&assessment.finding, pod).is_some() {
             assessment.withhold_fix_as_risky(CopyOrigin::Synced.reason(), false);
-        } else if let Some(fix) = &mut assessment.violation.fix {
+        } else if let Some(fix) = &mut assessment.finding.fix {
             fix.edits.retain(|edit| !is_request(edit));
-            assessment.violation.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
+            assessment.finding.remarks.retain(|remark| !matches!(remark, ViolationRemark::AddedMemoryRequest { .. }));
         }
     }
 }
 
 /// Lowers the request that a fix sets to `most`, with which `what` ran. Returns false if it is not higher.
-pub(super) fn cap_request_fix(finding: &mut Violation, most: &Value, what: &str) -> bool {
+pub(super) fn cap_request_fix(finding: &mut Finding, most: &Value, what: &str) -> bool {
     if let Some(fix) = &mut finding.fix
         && let [Edit::Set { value, .. }, ..] = fix.edits.as_mut_slice()
         && parse_quantity_as_bytes(most) < parse_quantity_as_bytes(value)

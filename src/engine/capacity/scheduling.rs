@@ -53,7 +53,7 @@ impl<'a> Assessor<'_, 'a> {
         let mut patched = Cow::Borrowed(component.object(resource.object));
         let mut refused = Vec::new();
         for assessment in assessments.iter_mut().filter(|assessment| is_memory_fix_with_mutate_action(assessment)) {
-            let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
+            let sets_limit = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Limit);
             let refusal = match (self.describe_autoscaler_conflict(assessment, component), &nodes) {
                 // A cluster that starts nodes on demand chooses one that fits.
                 (None, Some(nodes)) if sets_limit && nodes.is_new_and_has_no_node() => None,
@@ -64,14 +64,14 @@ impl<'a> Assessor<'_, 'a> {
             };
             if let Some(reason) = refusal {
                 assessment.add_withhold_reason(WithholdReason::Unschedulable(reason));
-                refused.push(assessment.violation.subject.clone());
+                refused.push(assessment.finding.subject.clone());
             }
         }
         // `maxmemory` is derived from the memory limit, so it can't be added while the fix that adds the limit is
         // withheld.
         for assessment in assessments.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY))
         {
-            let mut servers = component.model.servers().filter(|server| server.name == assessment.violation.subject);
+            let mut servers = component.model.servers().filter(|server| server.name == assessment.finding.subject);
             if servers.any(|server| server.memory.limit_bytes().is_none() && refused.contains(&server.name)) {
                 assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
             }
@@ -131,8 +131,8 @@ impl<'a> Assessor<'_, 'a> {
     }
 
     fn describe_autoscaler_conflict(&self, assessment: &Assessment, component: &ComponentModel) -> Option<String> {
-        let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.violation.subject)?;
-        let sets_limit = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Limit);
+        let scaler = self.find_vertical_autoscaler_of_component(component, &assessment.finding.subject)?;
+        let sets_limit = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Limit);
         // Each Pod keeps the limit that its maxmemory needs, whatever the autoscaler sets.
         if sets_limit && component.expanded.is_none() && assessment.fix_edits().len() == 1 {
             return None;
@@ -161,7 +161,7 @@ impl<'a> Assessor<'_, 'a> {
         nodes: &Nodes,
     ) -> Option<String> {
         let holder =
-            if component.model.pod_memory.is_unset() { assessment.violation.subject.as_str() } else { WHOLE_POD };
+            if component.model.pod_memory.is_unset() { assessment.finding.subject.as_str() } else { WHOLE_POD };
         let key = Key::directive(holder, MEMORY_REQUEST_PATH);
         let stored =
             self.stored_object_of_component(component).and_then(|stored| effective_memory_request(stored, &key));
@@ -176,10 +176,10 @@ impl<'a> Assessor<'_, 'a> {
         let reason = apply_fix_or_find_unschedulable_reason(assessment, patched, nodes, is_applied)?;
         let mut reduced = assessment.clone();
         let can_be_reduced = assessment.fix_edits().len() == 1
-            || setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
+            || setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Request);
         if is_lowered
             && can_be_reduced
-            && stored.is_some_and(|stored| cap_request_fix(&mut reduced.violation, stored, "it"))
+            && stored.is_some_and(|stored| cap_request_fix(&mut reduced.finding, stored, "it"))
             && apply_fix_or_find_unschedulable_reason(&reduced, patched, nodes, is_applied).is_none()
         {
             *assessment = reduced;
@@ -222,7 +222,7 @@ fn apply_fix_or_find_unschedulable_reason(
     should_apply: bool,
 ) -> Option<String> {
     let mut fixed = Value::clone(patched);
-    patch::apply_fix(&mut fixed, None, &assessment.violation).ok()?;
+    patch::apply_fix(&mut fixed, None, &assessment.finding).ok()?;
     let pod_bytes = nodes.pod_request_bytes(&fixed);
     let refusal =
         if pod_bytes > nodes.pod_request_bytes(patched) { nodes.find_unschedulable_reason(pod_bytes) } else { None };

@@ -7,7 +7,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::resource::Resource;
 use crate::rules::OperatorChartMessages;
 use crate::rules::maxmemory::size;
-use crate::rules::{self, Applicability, ChartFix, Context, Harm, HelmAdvice, Severity, Violation, ViolationRemark};
+use crate::rules::{self, Applicability, ChartFix, Context, Finding, Harm, HelmAdvice, Severity, ViolationRemark};
 use crate::workload::{ChartRelease, FactName, ParentChart, Workload};
 
 /// Formats the advice for a workload's findings in terms of the Helm chart that rendered the workload.
@@ -53,19 +53,19 @@ impl<'a> ChartMessages<'a> {
     ) {
         if let Some(chart) = OperatorChartMessages::for_resource(resource.object, None, None) {
             for assessment in assessments {
-                chart.rewrite(&mut assessment.violation);
+                chart.rewrite(&mut assessment.finding);
             }
         } else if !assessments.is_empty()
             && let Some(chart) = Self::for_resource(assessor, resource, None)
         {
             for assessment in assessments {
-                chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
+                chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding);
             }
         }
     }
 
     /// Rewrites the advice of a finding that Plimsoll does not fix, so that it names the Helm values to set.
-    pub(crate) fn rewrite_unfixed_advice_as_helm_values(&self, finding: &mut Violation) {
+    pub(crate) fn rewrite_unfixed_advice_as_helm_values(&self, finding: &mut Finding) {
         if finding.fact == Some(FactName::MaxmemoryBytes)
             && let Some(hint) = self.maxmemory_hint_for_unreadable_config()
         {
@@ -88,7 +88,7 @@ impl<'a> ChartMessages<'a> {
 
     /// Rewrites the advice of a finding that admission fixes, so that it names the equivalent Helm values. A safe fix
     /// keeps its explanations.
-    pub(crate) fn rewrite_applied_fix_as_helm_values(&self, finding: &mut Violation) {
+    pub(crate) fn rewrite_applied_fix_as_helm_values(&self, finding: &mut Finding) {
         self.add_resource_preset_remark(finding);
         let Some(HelmAdvice::SetValues { message: values, .. }) = self.advice_as_helm_values(finding) else { return };
         if finding.fix.as_ref().is_some_and(|fix| fix.applicability != Applicability::Safe) {
@@ -99,7 +99,7 @@ impl<'a> ChartMessages<'a> {
 
     /// Adds a remark to a high-severity memory finding if the container's resources come from a preset of the chart,
     /// because the advice would otherwise fit the server to that default size without saying so.
-    fn add_resource_preset_remark(&self, finding: &mut Violation) {
+    fn add_resource_preset_remark(&self, finding: &mut Finding) {
         let is_about_memory = rules::entry(&finding.rule)
             .is_some_and(|entry| entry.info.group == "memory" && entry.info.harm != Some(Harm::FailedStart));
         if is_about_memory
@@ -111,11 +111,11 @@ impl<'a> ChartMessages<'a> {
     }
 
     /// Returns the advice on a finding in terms of the chart's values.
-    pub(crate) fn advice_as_helm_values(&self, finding: &Violation) -> Option<HelmAdvice> {
+    pub(crate) fn advice_as_helm_values(&self, finding: &Finding) -> Option<HelmAdvice> {
         rules::entry(&finding.rule)?.advise_chart_values(&self.build_chart_fix(finding)?)
     }
 
-    fn build_chart_fix<'f>(&'f self, finding: &'f Violation) -> Option<ChartFix<'f>> {
+    fn build_chart_fix<'f>(&'f self, finding: &'f Finding) -> Option<ChartFix<'f>> {
         let mut fix = ChartFix::new(&self.context, self.object, self.workload, self.release, self.parent, finding)?;
         fix.is_release_name_guessed = self.is_release_name_guessed;
         Some(fix)
@@ -139,7 +139,7 @@ impl<'a> ChartMessages<'a> {
     /// ignores.
     pub(crate) fn remark_on_helm_values_chart_ignores(
         &self,
-        finding: &mut Violation,
+        finding: &mut Finding,
         values: &Value,
         ineffective_keys: &[&str],
     ) {

@@ -11,7 +11,7 @@ use crate::kubernetes::{Place, text_at};
 use crate::policy::{Action, CustomRuleInput, MemorySize, Policies, Policy, RuleSetting, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::{
-    Door, Edit, Harm, Identity, Scene, SettingGroup, Severity, Strongest, UNKNOWN_FACT, Urgency, Violation,
+    Door, Edit, Finding, Harm, Identity, Scene, SettingGroup, Severity, Strongest, UNKNOWN_FACT, Urgency,
     ViolationMessage, ViolationRemark,
 };
 use crate::workload::{Container, FactName, Needs, Workload};
@@ -103,7 +103,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         // Only the cluster audit uses data from running servers. Admission has no such data, so a simulation of
         // admission must not use it.
         if door == Door::Cluster {
-            crate::rules::mark_fix_unsafe_if_data_exceeds_maxmemory(&mut assessment.violation, workload);
+            crate::rules::mark_fix_unsafe_if_data_exceeds_maxmemory(&mut assessment.finding, workload);
         }
     }
     if scope.gives_findings_an_action() && policy.custom.iter().any(|rule| rule.action() != Action::Off) {
@@ -115,7 +115,7 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
         let unknown = findings_for_unknown_facts(policy, scene, scope, &assessments);
         assessments.extend(unknown.into_iter().map(|finding| Assessment::new(policy, finding)));
     }
-    assessments.sort_by(|Assessment { violation: first, .. }, Assessment { violation: second, .. }| {
+    assessments.sort_by(|Assessment { finding: first, .. }, Assessment { finding: second, .. }| {
         let by_urgency = Urgency::from_rule_and_severity(&first.rule, first.severity)
             .cmp(&Urgency::from_rule_and_severity(&second.rule, second.severity));
         by_urgency.then_with(|| (&first.rule, &first.subject).cmp(&(&second.rule, &second.subject)))
@@ -125,14 +125,14 @@ pub(crate) fn evaluate_rules<'p>(policy: &'p Policy, scene: &Scene, scope: Scope
 
 /// Runs the custom rules. An inferred purpose must neither cause nor prevent a denial, so the rules also run without
 /// that purpose.
-fn run_custom_rules_guarding_inferred_purpose(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Violation> {
+fn run_custom_rules_guarding_inferred_purpose(policy: &Policy, workload: &Workload, scene: &Scene) -> Vec<Finding> {
     let with_purpose = run_custom_rules(policy, workload, scene, scene.purpose());
     let Some(inferred) = scene.purpose().filter(|purpose| !purpose.is_declared()) else { return with_purpose };
     let mut violations = run_custom_rules(policy, workload, scene, None);
-    violations.retain(|violation| violation.needs.is_none() && policy.denies_violation_if_unfixed(violation));
-    for violation in with_purpose {
-        if !violations.iter().any(|denied| denied.is_same(&violation)) {
-            violations.push(violation.depending_on_purpose(inferred));
+    violations.retain(|finding| finding.needs.is_none() && policy.denies_violation_if_unfixed(finding));
+    for finding in with_purpose {
+        if !violations.iter().any(|denied| denied.is_same(&finding)) {
+            violations.push(finding.depending_on_purpose(inferred));
         }
     }
     violations
@@ -143,7 +143,7 @@ fn run_custom_rules(
     workload: &Workload,
     scene: &Scene,
     purpose: Option<&KnownPurpose>,
-) -> Vec<Violation> {
+) -> Vec<Finding> {
     let facts = CustomRuleInput::from_workload(workload)
         .with_pod_fields_metadata_and_directives(workload, scene.object(), &policy.custom)
         .with_purpose(purpose);
@@ -167,7 +167,7 @@ fn withhold_fix_if_downward_api_reads_request(assessment: &mut Assessment, workl
     if assessment.has_safe_fix() && workload.redis_containers().any(changes_read_request) {
         assessment.add_withhold_reason(WithholdReason::ContainerReadsRequest);
         let caveat = "a resourceFieldRef passes the request to the container, so check its use first";
-        assessment.violation.remarks.push(ViolationRemark::Caveat(caveat.to_owned()));
+        assessment.finding.remarks.push(ViolationRemark::Caveat(caveat.to_owned()));
     }
 }
 
@@ -194,7 +194,7 @@ fn findings_for_unknown_facts(
     scene: &Scene,
     scope: Scope,
     assessments: &[Assessment],
-) -> Vec<Violation> {
+) -> Vec<Finding> {
     let workload = scene.workload();
     let mut findings = Vec::new();
     for (unknown, facts) in group_unknown_facts_by_cause(workload) {
@@ -222,7 +222,7 @@ fn findings_for_unknown_facts(
         for problem in problems.filter(|problem| !problem.certain) {
             let directive = problem.directive.as_deref().unwrap_or("configuration");
             let subject = format!("{}/{directive}", redis.name);
-            if assessments.iter().any(|assessment| assessment.violation.subject == subject) {
+            if assessments.iter().any(|assessment| assessment.finding.subject == subject) {
                 continue;
             }
             let message = ViolationMessage::with_container_label(
@@ -253,7 +253,7 @@ fn list_rules_with_unknown_input(
         let id = setting.info.id;
         let is_hidden =
             setting.info.input.is_some_and(|input| input.is_unknown_for_same_reason_as(unknown_facts, scene));
-        if is_hidden && assessments.iter().all(|assessment| assessment.violation.rule != id) {
+        if is_hidden && assessments.iter().all(|assessment| assessment.finding.rule != id) {
             unchecked_rules.push(id);
         }
     }
@@ -265,8 +265,8 @@ pub(crate) fn new_unknown_fact_violation(
     subject: &str,
     at: Place,
     message: ViolationMessage,
-) -> Violation {
+) -> Finding {
     let identity =
         Identity { rule: UNKNOWN_FACT.into(), workload: workload.object.clone(), subject: subject.to_owned() };
-    Violation::new(identity, Severity::Info, at, message)
+    Finding::new(identity, Severity::Info, at, message)
 }

@@ -73,7 +73,7 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
     assessment: &Assessment,
     chart: Option<&ChartMessages>,
 ) -> Option<Vec<Alternative>> {
-    let fix = assessment.violation.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display)?;
+    let fix = assessment.finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display)?;
     if fix.edits.is_empty()
         || !(assessment.is_directive_delivery_allowed() || assessment.policy.delivery == DeliveryMode::ConfigMap)
     {
@@ -82,7 +82,7 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
     let trust = if assessment.has_safe_fix() { FixTrust::Safe } else { FixTrust::Unsafe };
     let mut alternatives = vec![Alternative {
         trust,
-        description: assessment.violation.format_fix_with_remarks(|remark| remark.as_cost().is_none())?,
+        description: assessment.finding.format_fix_with_remarks(|remark| remark.as_cost().is_none())?,
         edits: fix.edits.clone(),
         fields: list_operator_fields_to_set(assessment),
         capacity_shortage: assessment.capacity_shortage_reason().map(str::to_owned),
@@ -90,7 +90,7 @@ pub(super) fn list_automatic_fix_and_helm_equivalent(
         ..Alternative::default()
     }];
     if let Some(HelmAdvice::SetValues { message: words, remedies }) =
-        chart.and_then(|chart| chart.advice_as_helm_values(&assessment.violation))
+        chart.and_then(|chart| chart.advice_as_helm_values(&assessment.finding))
         && let Some(first) = remedies.iter().find_map(AdviceOption::as_suggestion)
     {
         let values = first.steps.iter().flat_map(AdviceStep::helm_value_edits).cloned().collect();
@@ -118,8 +118,8 @@ pub(super) fn list_suggested_alternatives(
     // Chart output that was saved to a file has no Helm values, so it is edited like any manifest.
     let mut alternatives = match (chart.zip(provenance.values), &component_model.expanded) {
         (Some((chart, values)), _) => {
-            chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
-            chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);
+            chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding);
+            chart.remark_on_helm_values_chart_ignores(&mut assessment.finding, values, provenance.unread_keys);
             list_alternatives_as_helm_values(assessment, component_model)
         }
         (None, Some(expanded)) => {
@@ -128,12 +128,12 @@ pub(super) fn list_suggested_alternatives(
         (None, None) => list_alternatives_as_object_edits(assessment, component_model, object, inventory),
     };
     if let (Some(precaution), Some(first), Some(fix)) =
-        (precaution, alternatives.first_mut(), &mut assessment.violation.fix)
+        (precaution, alternatives.first_mut(), &mut assessment.finding.fix)
     {
         fix.description = format!("first {}; then {}", precaution.format_instruction(false), fix.description);
         first.precautions.push(precaution);
     }
-    if assessment.violation.needs_user_decision {
+    if assessment.finding.needs_user_decision {
         for alternative in &mut alternatives {
             alternative.trust = FixTrust::Conditional;
         }
@@ -160,7 +160,7 @@ pub(super) fn format_advice_to_declare_purpose(
     let server = component_model
         .model
         .servers()
-        .find(|server| sets_policy && assessment.violation.container.as_ref() == Some(&server.name))?;
+        .find(|server| sets_policy && assessment.finding.container.as_ref() == Some(&server.name))?;
     server.config.as_ref()?.maxmemory_policy.value()?;
     let Some(purpose) = find_purpose() else { return Some(format!("first declare its purpose with `{PURPOSE}`")) };
     let others = format_clause_on_clients_sharing_server(&purpose.other_clients);
@@ -188,7 +188,7 @@ fn list_operator_fields_to_set(assessment: &Assessment) -> Vec<(ResourceField, V
 }
 
 fn list_suggestions<'a>(assessment: &'a Assessment) -> impl Iterator<Item = &'a Suggestion> {
-    assessment.violation.options().iter().filter_map(AdviceOption::as_suggestion)
+    assessment.finding.options().iter().filter_map(AdviceOption::as_suggestion)
 }
 
 fn list_alternatives_as_helm_values(assessment: &Assessment, component_model: &ComponentModel) -> Vec<Alternative> {
@@ -212,7 +212,7 @@ fn fix_as_alternative_without_edits(assessment: &Assessment, component_model: &C
     if let Some(first) = list_suggestions(assessment).next() {
         return Alternative::from_suggestion(first, component_model);
     }
-    let words = assessment.violation.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
+    let words = assessment.finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
     Alternative { description: words, ..Alternative::default() }
 }
 
@@ -230,7 +230,7 @@ fn list_alternatives_as_object_edits(
         });
     }
     let recipient =
-        SuggestionTarget::new(&component_model.model, object, inventory, assessment.violation.container.as_deref());
+        SuggestionTarget::new(&component_model.model, object, inventory, assessment.finding.container.as_deref());
     for suggestion in list_suggestions(assessment).skip(alternatives.len()) {
         if let Some(edits) = recipient.as_ref().and_then(|recipient| recipient.list_edits_for_steps(&suggestion.steps))
         {
@@ -244,7 +244,7 @@ fn list_alternatives_as_object_edits(
 /// also reports a fix that was already applied.
 fn find_precaution_to_take_before_fix(assessment: &Assessment, component_model: &ComponentModel) -> Option<Precaution> {
     let Some(first) = list_suggestions(assessment).next() else {
-        return Precaution::delete_if_bare_pod(&assessment.violation.workload);
+        return Precaution::delete_if_bare_pod(&assessment.finding.workload);
     };
     let keeps_keys =
         !component_model.model.servers().all(|server| Scene::has_disposable_data(&component_model.model, server));
@@ -266,7 +266,7 @@ fn list_alternatives_as_operator_edits(
             fields: list_operator_fields_to_set(assessment),
             ..fix_as_alternative_without_edits(assessment, component_model)
         });
-    } else if let Some(edit) = find_field_enabling_missing_feature(&assessment.violation, component)
+    } else if let Some(edit) = find_field_enabling_missing_feature(&assessment.finding, component)
         .and_then(build_edit_to_enable_operator_feature)
     {
         return vec![Alternative {
@@ -278,7 +278,7 @@ fn list_alternatives_as_operator_edits(
         &component_model.model,
         &component.object,
         inventory,
-        assessment.violation.container.as_deref(),
+        assessment.finding.container.as_deref(),
     );
     let skipped = usize::from(!alternatives.is_empty() || assessment.operator_field_blocker().is_some());
     for suggestion in list_suggestions(assessment).skip(skipped) {

@@ -41,16 +41,16 @@ pub(crate) fn judge_manifest_change(
         if action == Action::Off {
             continue;
         }
-        if !is_update || assessment.violation.is_only_in_files {
+        if !is_update || assessment.finding.is_only_in_files {
             action = Action::Audit; // The webhook can't detect this finding.
         }
         if let Some(assuming) = changed.provenance.assuming {
-            assessment.violation.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
+            assessment.finding.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
         }
         // A harmful change also fails a run with `--fail-on`.
-        let counted_action = (assessment.violation.severity >= Severity::Medium).then_some(Action::Deny);
-        let assumed = assessment.violation.split_assumptions();
-        let is_advisory = policy.is_advisory(&assessment.violation.rule);
+        let counted_action = (assessment.finding.severity >= Severity::Medium).then_some(Action::Deny);
+        let assumed = assessment.finding.split_assumptions();
+        let is_advisory = policy.is_advisory(&assessment.finding.rule);
         let exception = assessment.find_exception_title(policies);
         let mut judged = Judged::new(
             assessment.into_finding().into_plain_text(),
@@ -71,10 +71,10 @@ pub(crate) fn judge_manifest_change(
 /// Returns the strongest action that the webhook takes on an update with this finding.
 fn find_strongest_action_on_update(policies: &Policies, policy: &Policy, assessment: &Assessment) -> Action {
     let strongest_at_admission =
-        rules::entry(&assessment.violation.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
+        rules::entry(&assessment.finding.rule).map_or(Action::Audit, |entry| entry.info.doors.admission.into());
     let mut cap = strongest_at_admission.min(policies.effective_mode_of_policy(policy).cap()).max(Action::Audit);
-    if assessment.violation.assumed_fact.is_some() {
+    if assessment.finding.assumed_fact.is_some() {
         cap = cap.min(Action::Warn);
     }
-    policy.action_and_fallback_for(&assessment.violation).0.min(cap)
+    policy.action_and_fallback_for(&assessment.finding).0.min(cap)
 }

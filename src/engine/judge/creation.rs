@@ -38,7 +38,7 @@ impl SimulatedCreate {
         assessments: &[Assessment],
     ) -> Self {
         let Assessor { policies, surroundings, history, .. } = *assessor;
-        let ids: Vec<&str> = assessments.iter().map(|assessment| assessment.violation.rule.as_str()).collect();
+        let ids: Vec<&str> = assessments.iter().map(|assessment| assessment.finding.rule.as_str()).collect();
         let mut request = Request {
             operation: Operation::Create,
             subresource: None,
@@ -81,25 +81,24 @@ impl SimulatedCreate {
 
     /// Returns the action that admission takes for a finding on the unpatched object.
     pub(crate) fn action_for_finding(&self, assessment: &Assessment, component_model: &ComponentModel) -> Action {
-        let Assessment { policy, violation, .. } = assessment;
-        let reported = find_strongest_action_for_finding(&self.mutated.judged, violation)
-            .filter(|action| *action != Action::Mutate);
-        if let Some(action) = find_strongest_action_for_finding(&self.validated.judged, violation).max(reported) {
+        let Assessment { policy, finding, .. } = assessment;
+        let reported =
+            find_strongest_action_for_finding(&self.mutated.judged, finding).filter(|action| *action != Action::Mutate);
+        if let Some(action) = find_strongest_action_for_finding(&self.validated.judged, finding).max(reported) {
             return action;
         }
-        let action =
-            if violation.needs.is_some() { Action::Audit } else { policy.action_and_fallback_for(violation).0 };
+        let action = if finding.needs.is_some() { Action::Audit } else { policy.action_and_fallback_for(finding).0 };
         // A finding that is gone after the mutation was fixed, perhaps by another finding's fix: a derived limit, for
         // example, also leads to a maxmemory.
-        let is_fixed = can_be_fixed_at_admission(&violation.rule)
+        let is_fixed = can_be_fixed_at_admission(&finding.rule)
             && action > Action::Off
-            && violation.needs.is_none()
+            && finding.needs.is_none()
             && !self.mutated.patch.is_empty();
-        let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != violation.rule);
+        let is_unpatched = self.mutated.judged.iter().all(|fixed| fixed.finding.rule != finding.rule);
         // Admission does not see replicas in another workload and so estimates a lower memory peak. The finding may
         // therefore be gone without having been fixed.
-        let rests_on_followers = assessment.has_replicas_in_other_workload && violation.is_worse_because_of_replicas;
-        let rests_on_files = violation.purpose_source.is_some_and(|source| !source.is_visible_to_webhook());
+        let rests_on_followers = assessment.has_replicas_in_other_workload && finding.is_worse_because_of_replicas;
+        let rests_on_files = finding.purpose_source.is_some_and(|source| !source.is_visible_to_webhook());
         let is_unseen = (rests_on_followers || rests_on_files) && is_unpatched;
         if !is_fixed || is_unseen {
             return action.min(Action::Audit);

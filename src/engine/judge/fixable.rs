@@ -47,15 +47,15 @@ impl FixableFinding {
     }
 
     fn new(mut assessment: Assessment, mut alternatives: Vec<Alternative>) -> Self {
-        let can_fail = assessment.violation.needs.is_none();
-        let costs = assessment.violation.take_cost_remarks();
+        let can_fail = assessment.finding.needs.is_none();
+        let costs = assessment.finding.take_cost_remarks();
         for alternative in &mut alternatives {
             alternative.costs.clone_from(&costs);
         }
         Self {
-            action: can_fail.then(|| assessment.policy.action_and_fallback_for(&assessment.violation).0),
-            possible_follow_up_rules: assessment.violation.list_follow_up_rules().to_vec(),
-            lines: std::mem::take(&mut assessment.violation.lines),
+            action: can_fail.then(|| assessment.policy.action_and_fallback_for(&assessment.finding).0),
+            possible_follow_up_rules: assessment.finding.list_follow_up_rules().to_vec(),
+            lines: std::mem::take(&mut assessment.finding.lines),
             finding: assessment.into_finding().into_plain_text(),
             alternatives,
         }
@@ -110,11 +110,11 @@ pub(crate) fn list_fixable_findings(
             let mut assessments = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
             assessments.retain(|assessment| {
                 is_enabled_and_not_suppressed(policies, assessment, object)
-                    && provenance.find_ignore_setting(&assessment.violation.rule).is_none()
+                    && provenance.find_ignore_setting(&assessment.finding.rule).is_none()
             });
             for assessment in &mut assessments {
                 if let Some(chart) = &operator_chart {
-                    chart.rewrite(&mut assessment.violation);
+                    chart.rewrite(&mut assessment.finding);
                 }
             }
             assessments
@@ -154,7 +154,7 @@ fn name_values_of_chart(chart: &OperatorChartMessages, assessment: &mut Assessme
     for alternative in suggested {
         alternative.description = chart.name_values(&alternative.description);
     }
-    if let Some(fix) = &mut assessment.violation.fix {
+    if let Some(fix) = &mut assessment.finding.fix {
         fix.description = chart.name_values(&fix.description);
     }
 }
@@ -175,7 +175,7 @@ fn list_suggestions_after_purpose(
         })
     });
     let mut suggested = list_suggested_alternatives(assessment, resource, inventory, chart, provenance);
-    if let (Some(question), Some(first), Some(fix)) = (question, suggested.first_mut(), &mut assessment.violation.fix) {
+    if let (Some(question), Some(first), Some(fix)) = (question, suggested.first_mut(), &mut assessment.finding.fix) {
         fix.description = format!("{question}; then {}", first.description);
         first.trust = FixTrust::Conditional;
     }
@@ -202,8 +202,8 @@ fn to_fixable_if_automatic_fix(
 }
 
 fn is_enabled_and_not_suppressed(policies: &Policies, assessment: &Assessment, object: &Value) -> bool {
-    assessment.policy.action_and_fallback_for(&assessment.violation).0 != Action::Off
-        && !assessment.policy.is_advisory(&assessment.violation.rule)
-        && !is_ignored_by_annotation(object, &assessment.violation.rule)
+    assessment.policy.action_and_fallback_for(&assessment.finding).0 != Action::Off
+        && !assessment.policy.is_advisory(&assessment.finding.rule)
+        && !is_ignored_by_annotation(object, &assessment.finding.rule)
         && assessment.find_exception_title(policies).is_none()
 }

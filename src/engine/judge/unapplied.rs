@@ -16,10 +16,10 @@ pub(crate) fn explain_unapplied_safe_fix(
     assessment: &Assessment,
     object: &Value,
 ) -> Option<String> {
-    let Assessment { policy, violation, .. } = assessment;
-    let fix = violation.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
-    let action = policy.action(&violation.rule, violation.severity).0;
-    if let Some(reason) = reason_kind_is_never_patched(&violation.workload) {
+    let Assessment { policy, finding, .. } = assessment;
+    let fix = finding.fix.as_ref().filter(|fix| fix.applicability == Applicability::Safe)?;
+    let action = policy.action(&finding.rule, finding.severity).0;
+    if let Some(reason) = reason_kind_is_never_patched(&finding.workload) {
         return Some(reason);
     }
     if let Some(kind) = find_managing_owner_kind(object) {
@@ -38,8 +38,8 @@ pub(crate) fn explain_unapplied_safe_fix(
         return Some(format!("policy {name} is in mode `{}`, and only `enforce` applies a fix", mode.name()));
     }
     if assessment.fix_changes_other_objects() {
-        let kind = rules::entry(&violation.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
-        return Some(format!("it is applied when the {kind} is created, not with the {}", violation.workload.kind));
+        let kind = rules::entry(&finding.rule).and_then(|entry| entry.info.fixes_kind).unwrap_or("other object");
+        return Some(format!("it is applied when the {kind} is created, not with the {}", finding.workload.kind));
     }
     if let Some(reason) = assessment.capacity_shortage_reason() {
         return Some(reason.to_owned());

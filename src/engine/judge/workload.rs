@@ -77,13 +77,13 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
             rewrite_as_helm_values(chart, &mut assessment, action);
         }
         if let Some(chart) = &operator_chart {
-            chart.rewrite(&mut assessment.violation);
+            chart.rewrite(&mut assessment.finding);
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.remark_on_helm_values_chart_ignores(&mut assessment.violation, values, provenance.unread_keys);
+            chart.remark_on_helm_values_chart_ignores(&mut assessment.finding, values, provenance.unread_keys);
         }
         if find_managing_owner_kind(object).is_some()
-            && let Some(fix) = &mut assessment.violation.fix
+            && let Some(fix) = &mut assessment.finding.fix
         {
             fix.make_manual(&fix.description.clone());
         }
@@ -93,9 +93,9 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
         };
         let suppressed_by = assessment.find_exception_title(policies);
         let action = provenance.cap_action_if_unserved_or_assumed(action);
-        let assumed = assessment.violation.add_rendering_assumption(provenance.assuming);
+        let assumed = assessment.finding.add_rendering_assumption(provenance.assuming);
         let counts_as_denied = action != Action::Mutate && is_proved_denial(policies, &assessment);
-        let is_advisory = assessment.policy.is_advisory(&assessment.violation.rule);
+        let is_advisory = assessment.policy.is_advisory(&assessment.finding.rule);
         let mut finding = assessment.into_finding();
         mark_fix_unsafe_if_over_capacity(&mut finding);
         findings.push(Judged {
@@ -123,18 +123,18 @@ fn mark_fix_unsafe_if_over_capacity(finding: &mut Finding) {
 
 fn rewrite_as_helm_values(chart: &ChartMessages, assessment: &mut Assessment, action: Action) {
     if action == Action::Mutate {
-        chart.rewrite_applied_fix_as_helm_values(&mut assessment.violation);
+        chart.rewrite_applied_fix_as_helm_values(&mut assessment.finding);
     } else {
-        chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.violation);
+        chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding);
     }
 }
 
 /// Returns true if an enforcing policy denies a proved finding, even one that only files show.
 fn is_proved_denial(policies: &Policies, assessment: &Assessment) -> bool {
-    let Assessment { policy, violation, .. } = assessment;
-    violation.needs.is_none()
-        && violation.assumed_fact.is_none()
-        && policy.action_and_fallback_for(violation).0 == Action::Deny
+    let Assessment { policy, finding, .. } = assessment;
+    finding.needs.is_none()
+        && finding.assumed_fact.is_none()
+        && policy.action_and_fallback_for(finding).0 == Action::Deny
         && policies.effective_mode_of_policy(policy).cap() == Action::Deny
 }
 
@@ -162,7 +162,7 @@ fn build_fix_patches(
     object: &Value,
     inventory: &dyn Inventory,
 ) -> Vec<ObjectPatch> {
-    let finding = &assessment.violation;
+    let finding = &assessment.finding;
     let Some(fix) = finding.fix.as_ref().filter(|fix| fix.applicability != Applicability::Display) else {
         return Vec::new();
     };

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::kubernetes::{ObjectRef, Pointer, scalar_to_string};
 use crate::rules::maxmemory::size;
-use crate::rules::{Edit, OutputBufferClass, Violation, ViolationRemark};
+use crate::rules::{Edit, Finding, OutputBufferClass, ViolationRemark};
 
 /// A value that a fix has written.
 #[derive(PartialEq)]
@@ -19,15 +19,15 @@ struct Change<'a> {
 /// Summarises the applied fixes and their costs as warnings. `gitops_tool` is the GitOps tool that tracks the object,
 /// and `quota` names a quota on its memory requests.
 pub(crate) fn format_fix_summary(
-    fixed: &[Violation],
+    fixed: &[Finding],
     target: &ObjectRef,
     gitops_tool: Option<&str>,
     quota: Option<&str>,
 ) -> Vec<String> {
     let mut items = Vec::new();
-    for violation in fixed {
-        let changes = list_changes_of_rule(fixed, &violation.rule);
-        push_if_absent(&mut items, format!("{} ({})", format_changes(&changes), violation.rule));
+    for finding in fixed {
+        let changes = list_changes_of_rule(fixed, &finding.rule);
+        push_if_absent(&mut items, format!("{} ({})", format_changes(&changes), finding.rule));
     }
     let mut costs = list_costs_of_fixes(fixed, quota);
     if let Some(tool) = gitops_tool
@@ -41,16 +41,16 @@ pub(crate) fn format_fix_summary(
     warnings
 }
 
-fn list_changes_of_rule<'a>(fixed: &'a [Violation], rule_id: &str) -> Vec<Change<'a>> {
+fn list_changes_of_rule<'a>(fixed: &'a [Finding], rule_id: &str) -> Vec<Change<'a>> {
     let mut changes = Vec::new();
-    for violation in fixed.iter().filter(|violation| violation.rule == *rule_id) {
-        let Some(fix) = &violation.fix else { continue };
+    for finding in fixed.iter().filter(|finding| finding.rule == *rule_id) {
+        let Some(fix) = &finding.fix else { continue };
         for edit in &fix.edits {
             let change = match edit {
                 Edit::Directive { name, value, .. } => change_from_directive(name, value),
                 Edit::Set { at, value, .. } => change_from_field(at, value),
             };
-            push_if_absent(&mut changes, Change { container: violation.container.as_deref(), ..change });
+            push_if_absent(&mut changes, Change { container: finding.container.as_deref(), ..change });
         }
     }
     changes
@@ -108,11 +108,11 @@ fn format_changes(changes: &[Change]) -> String {
 
 /// Lists the costs of the fixes in this order: effects on the application, additional memory to schedule, and
 /// assumptions.
-fn list_costs_of_fixes(fixed: &[Violation], quota: Option<&str>) -> Vec<String> {
+fn list_costs_of_fixes(fixed: &[Finding], quota: Option<&str>) -> Vec<String> {
     let mut costs = Vec::new();
     let mut assumptions = Vec::new();
     let mut to_schedule = 0_u64;
-    for remark in fixed.iter().flat_map(|violation| &violation.remarks) {
+    for remark in fixed.iter().flat_map(|finding| &finding.remarks) {
         match remark {
             ViolationRemark::Cost(cost) => push_if_absent(&mut costs, cost.format_as_list_item()),
             ViolationRemark::WriteRate(rate) if rate.is_low_enough_to_risk_oom() => {

@@ -12,7 +12,7 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Edit, FixSideEffect, MAXMEMORY_POLICY, Violation, ViolationRemark};
+use crate::rules::{self, Edit, Finding, FixSideEffect, MAXMEMORY_POLICY, ViolationRemark};
 
 /// Returns the verdict for a mutation. A simulation gets no warnings, because no user reads them.
 pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
@@ -22,7 +22,7 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
     unfixed.retain(|assessment| should_warn_of_finding_made_relevant_by_fix(policies, assessment, &fixed));
     drop_duplicate_refuses_writes_cost(&mut fixed, &unfixed);
     update_maxmemory_in_default_limit_cost(&mut fixed);
-    let reported: Vec<Violation> = unfixed.into_iter().map(Assessment::into_finding).collect();
+    let reported: Vec<Finding> = unfixed.into_iter().map(Assessment::into_finding).collect();
 
     let mut verdict = verdict_from_patch(patch::diff(&review.request.object, &object), &fixed);
     if !review.is_simulation() {
@@ -32,16 +32,16 @@ pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, m
         let mut warnings = review.assessor(policies).warn_of_doubted_limit(review.resource(), target);
         warnings.extend(format_fix_summary(&fixed, target, gitops, quota.as_deref()));
         warnings.extend(side_effects);
-        for violation in &reported {
-            warnings.extend(format_brief_warnings(violation, target));
+        for finding in &reported {
+            warnings.extend(format_brief_warnings(finding, target));
         }
         if review.policy(policies).is_some_and(|policy| policies.effective_mode_of_policy(policy) != Mode::Observe) {
             warnings.extend(warn_of_overridden_user_changes(review, &object, &fixed));
         }
         verdict.warnings = fit_warnings_to_api_limits(warnings);
     }
-    for violation in reported {
-        verdict.judged.push(Judged::new(violation.into_plain_text(), Action::Warn, None));
+    for finding in reported {
+        verdict.judged.push(Judged::new(finding.into_plain_text(), Action::Warn, None));
     }
     verdict
 }
@@ -53,24 +53,24 @@ fn find_gitops_tool_that_may_see_drift(policies: &Policies, review: &Review) -> 
 
 /// Removes the cost "refuses writes when full" from a fix if the message on the server's missing eviction policy
 /// already mentions it.
-fn drop_duplicate_refuses_writes_cost(fixed: &mut [Violation], unfixed: &[Assessment]) {
+fn drop_duplicate_refuses_writes_cost(fixed: &mut [Finding], unfixed: &[Assessment]) {
     let mut covered_containers = Vec::new();
     for assessment in unfixed {
         if assessment.missing_directive() == Some(MAXMEMORY_POLICY) {
-            covered_containers.push(assessment.violation.subject.clone());
+            covered_containers.push(assessment.finding.subject.clone());
         }
     }
-    for violation in fixed.iter().filter(|violation| is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)) {
+    for finding in fixed.iter().filter(|finding| is_from_rule_that_adds_directive(finding, MAXMEMORY_POLICY)) {
         // The list of changes doesn't explain what `noeviction` does, so the cost must stay there.
-        if !violation.remarks.iter().any(is_refuses_writes_cost) {
-            covered_containers.push(violation.subject.clone());
+        if !finding.remarks.iter().any(is_refuses_writes_cost) {
+            covered_containers.push(finding.subject.clone());
         }
     }
-    for violation in fixed.iter_mut().filter(|violation| covered_containers.contains(&violation.subject)) {
-        if is_from_rule_that_adds_directive(violation, MAXMEMORY)
-            || is_from_rule_that_adds_directive(violation, MAXMEMORY_POLICY)
+    for finding in fixed.iter_mut().filter(|finding| covered_containers.contains(&finding.subject)) {
+        if is_from_rule_that_adds_directive(finding, MAXMEMORY)
+            || is_from_rule_that_adds_directive(finding, MAXMEMORY_POLICY)
         {
-            violation.remarks.retain(|remark| !is_refuses_writes_cost(remark));
+            finding.remarks.retain(|remark| !is_refuses_writes_cost(remark));
         }
     }
 }
@@ -81,9 +81,9 @@ fn is_refuses_writes_cost(remark: &ViolationRemark) -> bool {
 
 /// Updates the cost remark of a default memory limit to the maxmemory that was written. A later fix, such as `save ""`,
 /// may have raised the maxmemory.
-fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
+fn update_maxmemory_in_default_limit_cost(fixed: &mut [Finding]) {
     let mut written = Vec::new();
-    for edit in fixed.iter().flat_map(|violation| &violation.fix).flat_map(|fix| &fix.edits) {
+    for edit in fixed.iter().flat_map(|finding| &finding.fix).flat_map(|fix| &fix.edits) {
         if let Edit::Directive { container, name, value, .. } = edit
             && name == MAXMEMORY
         {
@@ -91,8 +91,8 @@ fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
         }
     }
     for (container, bytes) in written {
-        for violation in fixed.iter_mut().filter(|violation| violation.subject == container) {
-            for remark in &mut violation.remarks {
+        for finding in fixed.iter_mut().filter(|finding| finding.subject == container) {
+            for remark in &mut finding.remarks {
                 if let ViolationRemark::Cost(FixSideEffect::DefaultLimit { data_capacity: holds, .. }) = remark {
                     *holds = bytes;
                 }
@@ -101,13 +101,13 @@ fn update_maxmemory_in_default_limit_cost(fixed: &mut [Violation]) {
     }
 }
 
-fn is_from_rule_that_adds_directive(fixed: &Violation, directive: &str) -> bool {
+fn is_from_rule_that_adds_directive(fixed: &Finding, directive: &str) -> bool {
     rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// Returns true if `fixed` adds the directive that makes the finding `unfixed` relevant, in the same container.
-fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Violation) -> bool {
-    unfixed.violation.subject == fixed.subject
+fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Finding) -> bool {
+    unfixed.finding.subject == fixed.subject
         && unfixed
             .directive_that_makes_finding_relevant()
             .is_some_and(|directive| is_from_rule_that_adds_directive(fixed, directive))
@@ -115,8 +115,8 @@ fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Violation) -> bool {
 
 /// Returns true if the mutation warns of `unfixed`: an applied fix makes the finding relevant, the policy only audits
 /// it, and no exception covers it.
-fn should_warn_of_finding_made_relevant_by_fix(policies: &Policies, unfixed: &Assessment, fixed: &[Violation]) -> bool {
-    fixed.iter().any(|violation| is_made_relevant_by_fix(unfixed, violation))
-        && unfixed.policy.action_and_fallback_for(&unfixed.violation).0 == Action::Audit
+fn should_warn_of_finding_made_relevant_by_fix(policies: &Policies, unfixed: &Assessment, fixed: &[Finding]) -> bool {
+    fixed.iter().any(|finding| is_made_relevant_by_fix(unfixed, finding))
+        && unfixed.policy.action_and_fallback_for(&unfixed.finding).0 == Action::Audit
         && unfixed.find_exception_title(policies).is_none()
 }

@@ -7,11 +7,11 @@ use crate::engine::request::review::Review;
 use crate::kubernetes::{quote_for_shell, scalar_to_string};
 use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, OverwrittenRequest, ParsedMark};
 use crate::patch::{Mark, resource};
-use crate::rules::{Edit, Fix, SettingGroup, Violation, setting_group_of_rule};
+use crate::rules::{Edit, Finding, Fix, SettingGroup, setting_group_of_rule};
 
 /// Warns of the owned values that stay although the update changes or removes them. `patched` is the object to store,
 /// and `fixed` lists its reported fixes.
-pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, fixed: &[Violation]) -> Vec<String> {
+pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, fixed: &[Finding]) -> Vec<String> {
     let Review { request, intent, .. } = review;
     let (Some(stored), received) = (review.marks.stored(request), review.received()) else { return Vec::new() };
     let is_resource = review.operator.is_some();

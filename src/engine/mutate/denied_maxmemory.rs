@@ -33,8 +33,8 @@ pub(crate) fn find_excessive_external_maxmemory<'p>(
     let mut assessments = Assessor { owned: OwnedValueSource::InTemplate(&no_owned_values), ..*assessor }
         .assess_workload(without_owned, model);
     assessments.retain(|assessment| {
-        let is_on_value = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::MaxmemoryValue);
-        is_on_value && assessment.violation.at.object != model.object
+        let is_on_value = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::MaxmemoryValue);
+        is_on_value && assessment.finding.at.object != model.object
     });
     assessments
 }
@@ -42,8 +42,8 @@ pub(crate) fn find_excessive_external_maxmemory<'p>(
 /// Returns true if the policy's action for the finding is `deny`, regardless of the mode. A finding that is assumed or
 /// has an exception is not denied.
 pub(crate) fn is_denied_by_policy(policies: &Policies, assessment: &Assessment) -> bool {
-    let is_proved = assessment.violation.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
-    is_proved && assessment.policy.action_and_fallback_for(&assessment.violation).0 == Action::Deny
+    let is_proved = assessment.finding.assumed_fact.is_none() && assessment.find_exception_title(policies).is_none();
+    is_proved && assessment.policy.action_and_fallback_for(&assessment.finding).0 == Action::Deny
 }
 
 /// Restores each owned maxmemory that would be replaced by a value which the policy denies. Returns a warning for each
@@ -59,7 +59,7 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(context: &RolloutContext, r
     let Some(model) = surroundings.read_draft(&rollout.object) else { return warnings };
     let assessor = Assessor { policy: Some(policy), scope: Scope::Staged, ..Assessor::new(policies, surroundings) };
     for assessment in find_excessive_external_maxmemory(&assessor, &rollout.object, &model) {
-        let key = Key::directive(&assessment.violation.subject, MAXMEMORY);
+        let key = Key::directive(&assessment.finding.subject, MAXMEMORY);
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
         if !rollout.carried.entries.contains_key(&key)
             || !is_denied_by_policy(policies, &assessment)
@@ -109,11 +109,11 @@ fn format_overridden_maxmemory_warning(
     kept_maxmemory: &str,
 ) -> Option<String> {
     let written = size::format_maxmemory_as_configured(server, server.config.as_ref()?.maxmemory.value()?.value);
-    let source = &assessment.violation.at.object;
+    let source = &assessment.finding.at.object;
     Some(format!(
         "{}: Plimsoll keeps its maxmemory {kept_maxmemory} in container {}, which overrides {} {}: maxmemory {written} is too high \
          for the limit {}; lower it, or raise the limit",
-        assessment.violation.rule,
+        assessment.finding.rule,
         server.name,
         source.kind,
         source.name,

@@ -6,24 +6,23 @@ use serde_json::Value;
 use crate::patch::Mark;
 use crate::patch::ownership::order;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Edit, OutputBufferClass, Violation};
+use crate::rules::{Edit, Finding, OutputBufferClass};
 
 /// Sorts the fix that limits the output buffer of pub/sub clients first, if the last round of fixes wrote a maxmemory.
 ///
 /// A new server gets that buffer limit in the same round as its maxmemory. A running server qualifies for the buffer
 /// limit only after it has a maxmemory, but its options must end up in the same order.
 pub(super) fn sort_pubsub_buffer_fix_first_after_maxmemory(
-    applicable: &mut [Violation],
-    fixed_in_last_round: &[Violation],
+    applicable: &mut [Finding],
+    fixed_in_last_round: &[Finding],
 ) {
-    if fixed_in_last_round.iter().any(|violation| writes_directive(violation, MAXMEMORY)) {
-        applicable
-            .sort_by_key(|violation| !writes_directive(violation, OutputBufferClass::Subscriber.directive_name()));
+    if fixed_in_last_round.iter().any(|finding| writes_directive(finding, MAXMEMORY)) {
+        applicable.sort_by_key(|finding| !writes_directive(finding, OutputBufferClass::Subscriber.directive_name()));
     }
 }
 
-fn writes_directive(violation: &Violation, directive: &str) -> bool {
-    let mut edits = violation.fix.iter().flat_map(|fix| &fix.edits);
+fn writes_directive(finding: &Finding, directive: &str) -> bool {
+    let mut edits = finding.fix.iter().flat_map(|fix| &fix.edits);
     edits.any(|edit| matches!(edit, Edit::Directive { name, .. } if name == directive))
 }
 

@@ -7,7 +7,7 @@ use crate::engine::assess::assessment::Assessment;
 use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::Action;
-use crate::rules::Violation;
+use crate::rules::Finding;
 
 /// The changes to a workload or an operator's resource. The default value changes nothing.
 #[derive(Default)]
@@ -15,7 +15,7 @@ pub(crate) struct Mutation<'p> {
     /// The object to store; `None` if the received object is stored unchanged.
     pub(crate) object: Option<Value>,
     /// The fixed findings to report to the user. Fixes that only restore a previously owned value are omitted.
-    pub(crate) fixed: Vec<Violation>,
+    pub(crate) fixed: Vec<Finding>,
     /// The findings that remain after the fixes are applied.
     pub(crate) unfixed: Vec<Assessment<'p>>,
     pub(crate) warnings: Vec<String>,
@@ -34,11 +34,11 @@ impl Mutation<'_> {
 }
 
 /// Returns a verdict with `patch` that records the `applied` findings as fixed. The caller adds the warnings.
-pub(crate) fn verdict_from_patch(patch: Vec<PatchOperation>, applied: &[Violation]) -> Verdict {
+pub(crate) fn verdict_from_patch(patch: Vec<PatchOperation>, applied: &[Finding]) -> Verdict {
     let mut verdict = Verdict { patch, ..Verdict::default() };
-    for violation in applied {
-        verdict.judged.push(Judged::new(violation.clone().into_plain_text(), Action::Mutate, None));
-        verdict.fixed.push(violation.rule.clone());
+    for finding in applied {
+        verdict.judged.push(Judged::new(finding.clone().into_plain_text(), Action::Mutate, None));
+        verdict.fixed.push(finding.rule.clone());
     }
     verdict.fixed.sort_unstable();
     verdict.fixed.dedup();

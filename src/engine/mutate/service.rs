@@ -28,7 +28,7 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
         .iter()
         .flat_map(|related| assessor.assess_workload(&related.object, &related.workload))
         .collect();
-    assessments.retain(|assessment| assessment.violation.at.object == service);
+    assessments.retain(|assessment| assessment.finding.at.object == service);
     // An existing StatefulSet can show that the fix is unsafe, for example by a mapped port or a Service environment
     // variable in use. The Service is judged by itself only if no such risk was found.
     if assessments.iter().all(Assessment::has_safe_fix) {
@@ -36,7 +36,7 @@ pub(crate) fn patch_new_service(policies: &Policies, review: &Review) -> Verdict
     }
     if has_other_use(review) {
         assessments.retain(|assessment| {
-            !assessment.violation.remarks.contains(&ViolationRemark::Cost(FixSideEffect::NoClusterIp))
+            !assessment.finding.remarks.contains(&ViolationRemark::Cost(FixSideEffect::NoClusterIp))
         });
     }
     let applicable = assessments.into_iter().find(|assessment| {

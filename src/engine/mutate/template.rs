@@ -30,7 +30,7 @@ use crate::kubernetes::{Inventory, KindRole, Lookup, is_kruise_in_place_update, 
 use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{Mode, Policies, Policy};
-use crate::rules::{Edit, Lifecycle, SAVE, Violation};
+use crate::rules::{Edit, Finding, Lifecycle, SAVE};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the changes to a workload; `None` if the fixes do not converge.
@@ -198,7 +198,7 @@ fn apply_fixes<'p>(
 ) -> Option<Mutation<'p>> {
     let mut unfixed = Vec::new();
     let Rollout { object, carried: preserved, mark, .. } = &mut rollout;
-    let mut fixed: Vec<Violation> = Vec::new();
+    let mut fixed: Vec<Finding> = Vec::new();
     let is_settled = patch::apply_fixes_until_converged(object, mark, preserved, &mut fixed, &mut |object, fixed| {
         if !fixed.is_empty() {
             model = model.take().and_then(|model| model_after_fixes(model, fixed, object, assessor.surroundings));
@@ -207,7 +207,7 @@ fn apply_fixes<'p>(
         let resource = Resource { object, components: &components };
         unfixed = assessor.assess(resource);
         let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply_fix(assessor.policies));
-        let mut applicable: Vec<Violation> = applicable.map(Assessment::into_finding).collect();
+        let mut applicable: Vec<Finding> = applicable.map(Assessment::into_finding).collect();
         sort_pubsub_buffer_fix_first_after_maxmemory(&mut applicable, fixed);
         unfixed.retain(|assessment| assessment.directive_that_makes_finding_relevant().is_some());
         (model.clone(), applicable)
@@ -233,7 +233,7 @@ fn apply_fixes<'p>(
 /// configuration does not depend on, and then `patched_object` is not parsed again.
 fn model_after_fixes(
     mut model: Arc<Workload>,
-    fixed: &[Violation],
+    fixed: &[Finding],
     patched_object: &Value,
     surroundings: Surroundings,
 ) -> Option<Arc<Workload>> {

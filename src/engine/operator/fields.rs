@@ -54,7 +54,7 @@ fn find_operator_component_of_finding<'a>(
 
 fn choose_fields_for_fix(assessment: &mut Assessment, resource: &Value, expanded: &OperatorComponent) {
     let is_delivered = assessment.is_directive_delivery_allowed();
-    let Some(fix) = &mut assessment.violation.fix else { return };
+    let Some(fix) = &mut assessment.finding.fix else { return };
     let writes: Result<Vec<FieldWrite>, Option<String>> =
         fix.edits.iter().map(|edit| translate_edit_to_field_write(edit, is_delivered, resource, expanded)).collect();
     match writes {

@@ -71,7 +71,7 @@ impl Assessor<'_, '_> {
             let warning = warn_of_maxmemory_kept_lower(resource.object, &write.field, kept, wanted);
             assessment.add_withhold_reason(WithholdReason::MaxmemoryKeptLower(warning));
         }
-        if let Some(fix) = &mut assessment.violation.fix
+        if let Some(fix) = &mut assessment.finding.fix
             && let [Edit::Directive { value, .. }] = fix.edits.as_mut_slice()
             && let Some(bytes) = safe_write.maxmemory_bytes()
         {
@@ -234,7 +234,7 @@ pub(super) fn find_live_maxmemory_field_for_finding(
     assessment: &Assessment,
     resource: Resource,
 ) -> Option<ResourceField> {
-    let name = rules::entry(&assessment.violation.rule)?.info.follows_limit?;
+    let name = rules::entry(&assessment.finding.rule)?.info.follows_limit?;
     let fields = resource.components.get(assessment.component_index)?.directive_fields(resource.object, name);
     fields
         .into_iter()

@@ -12,7 +12,7 @@ use crate::kubernetes::{Place, Pointer, json, scalar_to_string};
 use crate::operators::{Component, FeatureSwitch, ResourceField, format_field_path};
 use crate::patch::start_file::{StartFilePlan, has_reader};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, ALSO_HERE, Door, Edit, FixSideEffect, ResourceFix, Violation, ViolationRemark};
+use crate::rules::{self, ALSO_HERE, Door, Edit, Finding, FixSideEffect, ResourceFix, ViolationRemark};
 
 impl Assessor<'_, '_> {
     /// Rewrites a finding's location and text in terms of the operator's resource. The edits of its fix still refer to
@@ -20,7 +20,7 @@ impl Assessor<'_, '_> {
     pub(super) fn rewrite_finding_for_custom_resource(&self, assessment: &mut Assessment, resource: Resource) {
         let Some(component_model) = resource.components.get(assessment.component_index) else { return };
         let Some(expanded) = component_model.expanded.as_deref() else { return };
-        for remark in &mut assessment.violation.remarks {
+        for remark in &mut assessment.finding.remarks {
             if let ViolationRemark::AddedMemoryRequest { pods, .. } = remark {
                 *pods = component_model.pod_count();
             }
@@ -32,7 +32,7 @@ impl Assessor<'_, '_> {
         if !assessment.is_directive_delivery_allowed() {
             assessment.field_writes.clear();
         }
-        if let (Some(fix), Some(description)) = (&mut assessment.violation.fix, description) {
+        if let (Some(fix), Some(description)) = (&mut assessment.finding.fix, description) {
             if assessment.field_writes.is_empty() {
                 fix.make_manual(&description);
             } else {
@@ -42,7 +42,7 @@ impl Assessor<'_, '_> {
         // At admission, the message omits the field if the fix already names it, because the API server truncates long
         // warnings.
         let names_field = self.door != Door::Admission || assessment.field_writes.is_empty();
-        relocate_finding_to_resource(&mut assessment.violation, &expanded.component, names_field);
+        relocate_finding_to_resource(&mut assessment.finding, &expanded.component, names_field);
     }
 
     /// Returns the description of a fix that sets a resource field, and updates the finding's remarks to match that
@@ -54,13 +54,13 @@ impl Assessor<'_, '_> {
         resource: Resource,
         component_model: &ComponentModel,
     ) -> Option<String> {
-        let fix = assessment.violation.fix.as_ref()?;
+        let fix = assessment.finding.fix.as_ref()?;
         let OperatorComponent { operator, component, .. } = component_model.expanded.as_deref()?;
         if !assessment.is_directive_delivery_allowed()
             && fix.by_hand.is_some()
             && reads_users_config_map_last(component_model, component)
         {
-            assessment.violation.make_fix_manual();
+            assessment.finding.make_fix_manual();
             return None;
         }
         let field = &write.field;
@@ -71,8 +71,8 @@ impl Assessor<'_, '_> {
                 // rebuilt.
                 let reasons = explain_maxmemory_derivation(assessment, write, resource.object, component_model)
                     .unwrap_or_default();
-                assessment.violation.drop_remarks_explaining_fix();
-                assessment.violation.remarks.splice(..0, reasons);
+                assessment.finding.drop_remarks_explaining_fix();
+                assessment.finding.remarks.splice(..0, reasons);
                 let option = if field.is_applied_without_restart() { "" } else { "--" };
                 format!("add `{option}{name} {value}` to {path}")
             }
@@ -80,18 +80,18 @@ impl Assessor<'_, '_> {
             _ => self.describe_fix_from_rule(assessment, &format!(" in {path}"), resource, component_model)?,
         };
         if operator.explain_if_restarted_server_may_lack_maxmemory(resource.object, field).is_some() {
-            let origin = &assessment.violation.at.object;
+            let origin = &assessment.finding.at.object;
             if origin.kind == "ConfigMap" && !component.has_generated_object(origin) {
                 let caveat =
                     format!("change it in ConfigMap {} too, which a restarted server reads first", origin.name);
-                assessment.violation.remarks.push(ViolationRemark::Caveat(caveat));
+                assessment.finding.remarks.push(ViolationRemark::Caveat(caveat));
             }
         }
         if let Some(gap) = self.explain_gap_at_start(field, component_model) {
-            assessment.violation.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
+            assessment.finding.remarks.push(ViolationRemark::Cost(FixSideEffect::AppliedAfterStart(gap)));
         }
         if let Some(condition) = operator.describe_unverifiable_precondition_of_field(resource.object, field) {
-            assessment.violation.remarks.push(ViolationRemark::Condition { field: path, condition });
+            assessment.finding.remarks.push(ViolationRemark::Condition { field: path, condition });
         }
         Some(description)
     }
@@ -123,7 +123,7 @@ impl Assessor<'_, '_> {
         let blocker = assessment.operator_field_blocker().cloned();
         let in_fields = match (&blocker, assessment.fix_edits()) {
             (Some(FieldBlocker::RefusedLine(line)), _) => {
-                assessment.violation.remarks.retain(|remark| !remark.is_about_fix());
+                assessment.finding.remarks.retain(|remark| !remark.is_about_fix());
                 return Some(format!(
                     "first correct {}: it is refused, and no later line is sent",
                     format_field_path(line)
@@ -135,14 +135,14 @@ impl Assessor<'_, '_> {
                 Some(format!("set `{name} {value}`"))
             }
             (Some(FieldBlocker::Other(_)), _) => None,
-            (None, []) if assessment.violation.options().iter().any(|remedy| remedy.as_suggestion().is_some()) => None,
+            (None, []) if assessment.finding.options().iter().any(|remedy| remedy.as_suggestion().is_some()) => None,
             (None, _) => format_fields_to_set(assessment, component_model.component()?),
         };
         if in_fields.is_some() {
-            assessment.violation.drop_remarks_explaining_fix();
+            assessment.finding.drop_remarks_explaining_fix();
         }
         if let Some(FieldBlocker::Other(reason)) = blocker {
-            assessment.violation.remarks.push(ViolationRemark::Caveat(reason));
+            assessment.finding.remarks.push(ViolationRemark::Caveat(reason));
         }
         in_fields.or_else(|| self.describe_fix_from_rule(assessment, "", resource, component_model))
     }
@@ -155,21 +155,21 @@ impl Assessor<'_, '_> {
         resource: Resource,
         component_model: &ComponentModel,
     ) -> Option<String> {
-        let fix = assessment.violation.fix.as_ref()?;
+        let fix = assessment.finding.fix.as_ref()?;
 
         let terms = ResourceFix {
             context: &self.build_rule_context(resource.object, component_model),
             workload: &component_model.model,
-            finding: &assessment.violation,
+            finding: &assessment.finding,
 
             is_maxmemory_applied_before_limit: self.must_change_maxmemory_after_rollout(assessment, resource),
         };
         let setting = assessment
             .policy
             .list_rules_active_at(self.door)
-            .find(|setting| assessment.violation.rule == *setting.info.id);
+            .find(|setting| assessment.finding.rule == *setting.info.id);
         let rule_description = setting.and_then(|setting| setting.check.describe_fix_for_custom_resource(&terms));
-        Some(match (rule_description, assessment.violation.options()) {
+        Some(match (rule_description, assessment.finding.options()) {
             (Some(rule_description), _) => rule_description,
             (None, []) => format!("{}{field_suffix}", fix.description),
             (None, [first, others @ ..]) if !field_suffix.is_empty() && !others.is_empty() => {
@@ -210,7 +210,7 @@ fn explain_maxmemory_derivation(
 /// Returns instructions that name the resource fields to set; `None` if the fix has no edits or an edit has no field.
 fn format_fields_to_set(assessment: &Assessment, component: &Component) -> Option<String> {
     if let Some(FeatureSwitch { field, value, .. }) =
-        find_field_enabling_missing_feature(&assessment.violation, component)
+        find_field_enabling_missing_feature(&assessment.finding, component)
     {
         return Some(format!("set {} to {value}", format_field_path(field)));
     }
@@ -261,7 +261,7 @@ pub(crate) fn find_field_enabling_missing_feature<'c>(
 
 /// Points a finding's identity and places at the operator's resource. The message then begins with the component and
 /// the field, instead of a container name that the user never wrote.
-fn relocate_finding_to_resource(finding: &mut Violation, component: &Component, should_name_field_in_message: bool) {
+fn relocate_finding_to_resource(finding: &mut Finding, component: &Component, should_name_field_in_message: bool) {
     if finding.workload == component.resource {
         return; // Findings of the rule group `operators` already refer to the resource.
     }

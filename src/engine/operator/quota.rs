@@ -166,7 +166,7 @@ fn with_replicas_summed_over_components<'p>(
 fn apply_fix_to_components(objects: &mut [Arc<Value>], assessment: &Assessment, readers: &[(usize, &ComponentModel)]) {
     for (index, _) in readers {
         let Some(object) = objects.get_mut(*index) else { continue };
-        let mut finding = assessment.violation.clone();
+        let mut finding = assessment.finding.clone();
         finding.workload = ObjectRef::of(object);
         // If the fix fails, the component's Pods are counted with their unchanged memory.
         let _ = patch::apply_fix(Arc::make_mut(object), None, &finding);

@@ -110,8 +110,7 @@ impl<'p> FieldChanges<'p> {
             let is_already_reported = assessment.field_writes.iter().all(|write| {
                 only_restores_owned_value(write, &self.mark_before.owned, &self.mark_after.owned)
                     || fixed.iter().any(|other| {
-                        other.violation.rule == assessment.violation.rule
-                            && other.fix_writes_operator_field(&write.field)
+                        other.finding.rule == assessment.finding.rule && other.fix_writes_operator_field(&write.field)
                     })
             });
             if !is_already_reported {
@@ -200,7 +199,7 @@ fn apply_fixes_and_list_unfixed<'p>(
         applicable.retain(|assessment| {
             assessment.field_writes.iter().all(|write| !ineffective_fields.contains(&write.field))
         });
-        let Some(applicable) = group_by_stage(applicable, |assessment| stage_of_finding(&assessment.violation)).next()
+        let Some(applicable) = group_by_stage(applicable, |assessment| stage_of_finding(&assessment.finding)).next()
         else {
             return false;
         };
@@ -231,7 +230,7 @@ fn write_fixes_and_list_ineffective_fields<'p>(
     }
     for assessment in applicable {
         let mut fixed = draft.clone();
-        let is_of_request = setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request);
+        let is_of_request = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Request);
         let mut put = |FieldWrite { field, value, derived }: &FieldWrite| {
             if is_of_request && field.directive_name_or_path_in_block() == MEMORY_LIMIT_PATH {
                 fixed.write_limit_from_limit_range(field, value)

@@ -19,12 +19,12 @@ use crate::policy::{Action, OnRecovery, Replaces};
 /// `Off` for a finding that its workloads already had before the request.
 pub(super) fn action_at_admission(review: &Review, assessment: &Assessment, prior_findings: &PriorFindings) -> Action {
     let is_new_workload = review.request.operation == Operation::Create && review.kind == RequestKind::Workload;
-    let existed_before = prior_findings.contains_same_or_worse(&assessment.violation)
+    let existed_before = prior_findings.contains_same_or_worse(&assessment.finding)
         || (assessment.withhold_reasons.contains(&WithholdReason::RanWithSameRequest) && !review.prior.is_forgeable);
     if existed_before && review.kind.is_judged_by_effect_on_workloads() {
         return Action::Off;
     }
-    if assessment.violation.needs.is_some() && (is_new_workload || is_in_reviewed_config_map(review, assessment)) {
+    if assessment.finding.needs.is_some() && (is_new_workload || is_in_reviewed_config_map(review, assessment)) {
         return Action::Warn;
     }
     let action = action_if_workload_had_never_run(review, assessment);
@@ -49,26 +49,25 @@ pub(super) fn action_if_workload_had_never_run(review: &Review, assessment: &Ass
         return action.min(Action::Warn);
     }
     if !can_deny_config_map(review, assessment) {
-        action = action.min(strongest_allowed_action(review.kind, review.request, &assessment.violation));
+        action = action.min(strongest_allowed_action(review.kind, review.request, &assessment.finding));
     }
     // A Service is never denied, so a finding in a Service doesn't deny the workload either. The answer then doesn't
     // depend on which of the two is applied second.
     let is_of_service = review
         .new
         .get(assessment.component_index)
-        .is_some_and(|component| is_in_non_governing_service(&assessment.violation, &component.model));
+        .is_some_and(|component| is_in_non_governing_service(&assessment.finding, &component.model));
     if is_of_service || may_be_resize_by_autoscaler(review) { action.min(Action::Warn) } else { action }
 }
 
 /// Returns the policy's action for a finding that was not fixed. If that action is `mutate`, the policy's fallback
 /// `otherwise` applies.
 pub(super) fn action_for_unfixed_finding(assessment: &Assessment) -> Action {
-    if assessment.violation.needs.is_some() {
+    if assessment.finding.needs.is_some() {
         return Action::Audit;
     }
     let action = policy_action_or_fallback(assessment);
-    if assessment.violation.assumed_fact.is_some()
-        || assessment.withhold_reasons.contains(&WithholdReason::ExistingData)
+    if assessment.finding.assumed_fact.is_some() || assessment.withhold_reasons.contains(&WithholdReason::ExistingData)
     {
         action.min(Action::Warn)
     } else {
@@ -77,8 +76,8 @@ pub(super) fn action_for_unfixed_finding(assessment: &Assessment) -> Action {
 }
 
 fn policy_action_or_fallback(assessment: &Assessment) -> Action {
-    let Assessment { policy, violation, .. } = assessment;
-    let (action, otherwise) = policy.action_and_fallback_for(violation);
+    let Assessment { policy, finding, .. } = assessment;
+    let (action, otherwise) = policy.action_and_fallback_for(finding);
     if action != Action::Mutate {
         return action;
     }
@@ -86,6 +85,6 @@ fn policy_action_or_fallback(assessment: &Assessment) -> Action {
         // The namespace has no capacity for the fix, so the user can't apply it by hand either.
         return otherwise.min(Action::Warn);
     }
-    let replaces = violation.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.has_safe_fix();
+    let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.has_safe_fix();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
 }

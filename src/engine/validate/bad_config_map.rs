@@ -22,29 +22,28 @@ pub(super) fn can_deny_config_map(review: &Review, assessment: &Assessment) -> b
     if review.kind != RequestKind::ConfigMap || is_sent_by_redis_operator(review.request) {
         return false;
     }
-    let when_loaded =
-        if is_in_reviewed_config_map(review, assessment) { assessment.violation.when_loaded } else { None };
+    let when_loaded = if is_in_reviewed_config_map(review, assessment) { assessment.finding.when_loaded } else { None };
     if when_loaded == Some(ConfigLoadEffect::Exits) {
         return true;
     }
     // A release may raise the memory limit in a later object, and an operator may set maxmemory itself.
     let has_no_operator =
-        find_related_workload(review, &assessment.violation).is_some_and(|reader| reader.workload.operator.is_none());
+        find_related_workload(review, &assessment.finding).is_some_and(|reader| reader.workload.operator.is_none());
     if review.client != Client::LoneEdit || !has_no_operator {
         return false;
     }
     when_loaded == Some(ConfigLoadEffect::OutgrowsLimit)
-        || is_maxmemory_finding(&assessment.violation)
-        || prevents_server_start(&assessment.violation)
+        || is_maxmemory_finding(&assessment.finding)
+        || prevents_server_start(&assessment.finding)
 }
 
 /// Returns true if an edit of the ConfigMap is proved to keep a server from starting. For a workload, a profile may only
 /// warn of a missing file, because another webhook may still add the file. No webhook adds files to a workload that is
 /// already stored.
 pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment: &Assessment) -> bool {
-    rules::entry(&assessment.violation.rule).is_some_and(|entry| entry.info.finds_more_in_files())
-        && assessment.violation.assumed_fact.is_none()
-        && prevents_server_start(&assessment.violation)
+    rules::entry(&assessment.finding.rule).is_some_and(|entry| entry.info.finds_more_in_files())
+        && assessment.finding.assumed_fact.is_none()
+        && prevents_server_start(&assessment.finding)
         && can_deny_config_map(review, assessment)
 }
 
@@ -53,7 +52,7 @@ pub(super) fn is_config_map_edit_that_prevents_start(review: &Review, assessment
 pub(super) fn may_come_with_newer_image(review: &Review, assessment: &Assessment) -> bool {
     review.kind == RequestKind::ConfigMap
         && review.client != Client::LoneEdit
-        && assessment.violation.when_loaded == Some(ConfigLoadEffect::ExitsUntilUpgrade)
+        && assessment.finding.when_loaded == Some(ConfigLoadEffect::ExitsUntilUpgrade)
 }
 
 fn is_maxmemory_finding(finding: &Finding) -> bool {
@@ -70,7 +69,7 @@ fn prevents_server_start(finding: &Finding) -> bool {
 
 /// Returns true if the finding is in the ConfigMap under review.
 pub(super) fn is_in_reviewed_config_map(review: &Review, assessment: &Assessment) -> bool {
-    let object = &assessment.violation.at.object;
+    let object = &assessment.finding.at.object;
     review.kind == RequestKind::ConfigMap && object.kind == "ConfigMap" && object.name == review.request.target.name
 }
 

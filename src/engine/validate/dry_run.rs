@@ -94,7 +94,7 @@ fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec
             };
             let mut assessments = Assessor { policy, ..*assessor }.assess(resource);
             // The same apply may also raise the memory limit.
-            assessments.retain(|assessment| assessment.violation.when_loaded != Some(ConfigLoadEffect::OutgrowsLimit));
+            assessments.retain(|assessment| assessment.finding.when_loaded != Some(ConfigLoadEffect::OutgrowsLimit));
             denials.extend(select_denied_findings(assessments));
         }
     }

@@ -21,9 +21,9 @@ pub(super) fn add_withhold_reasons_for_existing_data(
     review: &Review,
     assessments: &mut [Assessment],
 ) {
-    if review.prior.recovery.is_some() && assessments.iter().any(|assessment| assessment.violation.needs_own_limit) {
+    if review.prior.recovery.is_some() && assessments.iter().any(|assessment| assessment.finding.needs_own_limit) {
         for assessment in assessments.iter_mut() {
-            if assessment.is_policy_action_mutate() && is_about_memory(&assessment.violation.rule) {
+            if assessment.is_policy_action_mutate() && is_about_memory(&assessment.finding.rule) {
                 assessment.add_withhold_reason(WithholdReason::ExistingData);
             }
         }
@@ -44,7 +44,7 @@ pub(super) fn add_withhold_reasons_for_existing_data(
     let as_new = mutate(policies, mutation);
     for assessment in assessments {
         let mut fixed = as_new.judged.iter().filter(|judged| judged.action == Action::Mutate);
-        if fixed.any(|judged| judged.finding.rule == assessment.violation.rule) {
+        if fixed.any(|judged| judged.finding.rule == assessment.finding.rule) {
             assessment.add_withhold_reason(WithholdReason::ExistingData);
         }
     }

@@ -40,7 +40,7 @@ pub(super) fn add_withhold_reasons_for_missed_mutation(
         let missing_fields = FieldMark::from_marked_object(review.received()).waiting;
         for assessment in assessments
             .iter_mut()
-            .filter(|assessment| changes.applied.iter().any(|fixed| fixed.violation.is_same(&assessment.violation)))
+            .filter(|assessment| changes.applied.iter().any(|fixed| fixed.finding.is_same(&assessment.finding)))
         {
             let is_pruned = missing_fields.keys().any(|field| assessment.fix_writes_operator_field(field));
             assessment.withhold_fix_as_risky(
@@ -55,7 +55,7 @@ pub(super) fn add_withhold_reasons_for_missed_mutation(
         return;
     }
     for assessment in assessments.iter_mut().filter(|assessment| assessment.should_apply_fix(policies)) {
-        let needs_adoption = rules::entry(&assessment.violation.rule)
+        let needs_adoption = rules::entry(&assessment.finding.rule)
             .is_some_and(|entry| entry.info.fix == FixSafety::SafeOnCreate)
             && assessment.policy.derivation.existing != Existing::AtRollout;
         assessment.add_withhold_reason(WithholdReason::MissedMutation(

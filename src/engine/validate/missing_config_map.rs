@@ -11,7 +11,7 @@ use crate::engine::verdict::Operation;
 use crate::kubernetes::{Place, Pointer};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Fix, Identity, Violation};
+use crate::rules::{self, Finding, Fix, Identity};
 use crate::workload::FactName;
 
 /// Lists a finding for each component whose maxmemory depends on a missing ConfigMap, if the policy requires a
@@ -30,9 +30,9 @@ pub(super) fn list_findings_for_missing_config_maps<'p>(
         if !has_unknown_maxmemory(component) {
             continue;
         }
-        let Some(violation) = build_missing_config_map_violation(review, component) else { continue };
-        if policy.denies_violation_if_unfixed(&violation) {
-            assessments.push(Assessment { component_index: index, ..Assessment::new(policy, violation) });
+        let Some(finding) = build_missing_config_map_violation(review, component) else { continue };
+        if policy.denies_violation_if_unfixed(&finding) {
+            assessments.push(Assessment { component_index: index, ..Assessment::new(policy, finding) });
         }
     }
     assessments
@@ -42,7 +42,7 @@ fn has_unknown_maxmemory(component: &ComponentModel) -> bool {
     component.model.unknown.iter().any(|unknown| matches!(unknown.fact, FactName::MaxmemoryBytes | FactName::Role))
 }
 
-fn build_missing_config_map_violation(review: &Review, component: &ComponentModel) -> Option<Violation> {
+fn build_missing_config_map_violation(review: &Review, component: &ComponentModel) -> Option<Finding> {
     let object = component.object(&review.request.object);
     let names = component.model.list_missing_config_maps(object, review.surroundings.inventory);
     if names.is_empty() {
@@ -54,5 +54,5 @@ fn build_missing_config_map_violation(review: &Review, component: &ComponentMode
     let message = format!("ConfigMap {names} does not exist yet, so its maxmemory can't be checked or set");
     let advice = format!("apply ConfigMap {names} first; if it is among the same files, just apply them again");
     let place = Place::new(target.clone(), Pointer::root());
-    Some(Violation::new(identity, rule.severity, place, message).with_fix(Fix::display(&advice)))
+    Some(Finding::new(identity, rule.severity, place, message).with_fix(Fix::display(&advice)))
 }

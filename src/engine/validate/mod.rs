@@ -239,7 +239,7 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
     let mut assessments = assessor.assess(review.resource());
     // An object that no active rule needs was not looked up, so the user is not warned that it is unknown.
     assessments.retain(|assessment| {
-        let unseen = assessment.violation.needs.as_ref();
+        let unseen = assessment.finding.needs.as_ref();
         unseen.is_none_or(|needs| {
             LookupNeeds::for_hook(Hook::Validate, policies, assessment.policy, request, review.received())
                 .includes_missing_input(needs)
@@ -250,14 +250,14 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
     if !missing_config_maps.is_empty() {
         // The advice on a memory limit also depends on the missing ConfigMap, and the next apply may not need that
         // advice.
-        assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
+        assessments.retain(|assessment| assessment.finding.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
         assessments.splice(..0, missing_config_maps);
     }
     add_withhold_reasons_for_existing_data(policies, review, &mut assessments);
     let unplaced = list_findings_for_unplaced_maxmemory(policies, policy, review);
     if !unplaced.is_empty() {
         // An owned limit comes back with the maxmemory.
-        assessments.retain(|assessment| assessment.violation.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
+        assessments.retain(|assessment| assessment.finding.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
         assessments.splice(..0, unplaced);
     }
     let prior_findings = collect_prior_findings(policies, review, &assessments);
@@ -298,16 +298,16 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     };
     // A new component, such as embedded Sentinels, may keep a finding that the same field already caused in another
     // component.
-    for Assessment { component_index, violation, .. } in assessments {
+    for Assessment { component_index, finding, .. } in assessments {
         let is_added =
             review.new.get(*component_index).is_some_and(|component| find_component(&old, component.name()).is_none());
         if is_added
             && prior_findings
                 .in_stored_objects
                 .iter()
-                .any(|old| old.rule == violation.rule && old.at == violation.at && violation.gap <= old.gap)
+                .any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap)
         {
-            prior_findings.inherited.push(violation.clone());
+            prior_findings.inherited.push(finding.clone());
         }
     }
     if review.kind != RequestKind::Workload {
@@ -323,7 +323,7 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
     if let Some(change) = &change {
         prior_findings.in_stored_objects.retain(|finding| !change.has_caused(finding));
     }
-    if denied.iter().any(|assessment| !prior_findings.contains_same_or_worse(&assessment.violation)) {
+    if denied.iter().any(|assessment| !prior_findings.contains_same_or_worse(&assessment.finding)) {
         let change = change.filter(|_| rollout.is_pod_restart_only());
         for (object, component) in rollout.list_rollback_targets() {
             let mut findings = list_deniable_findings(&assessor, &object, &[component]);
@@ -344,6 +344,6 @@ fn may_shorten_warnings(review: &Review, assessments: &[Assessment]) -> bool {
 fn list_deniable_findings(assessor: &Assessor, object: &Value, components: &[ComponentModel]) -> Vec<Finding> {
     let mut assessments = assessor.assess(Resource { object, components });
     // A prior finding that is never denied must not excuse a new finding that is denied.
-    assessments.retain(|assessment| !assessment.violation.is_never_denied);
+    assessments.retain(|assessment| !assessment.finding.is_never_denied);
     assessments.into_iter().map(Assessment::into_finding).collect()
 }

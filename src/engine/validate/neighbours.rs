@@ -60,14 +60,14 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         let mut assessments = assessor.assess(resource);
         // The ConfigMap's author should learn of a line that redis-server may reject. Other unknown facts are dropped.
         assessments.retain(|assessment| {
-            assessment.violation.needs.is_none()
-                || (assessment.violation.fact.is_none() && is_in_reviewed_config_map(review, assessment))
+            assessment.finding.needs.is_none()
+                || (assessment.finding.fact.is_none() && is_in_reviewed_config_map(review, assessment))
         });
         if review.kind == RequestKind::ConfigMap
             && let Some(without_owned_values) = strip_owned_values(object)
         {
             let mut hidden = assess_overridden_maxmemory(&assessor, &without_owned_values);
-            hidden.retain(|assessment| !assessments.iter().any(|other| other.violation.is_same(&assessment.violation)));
+            hidden.retain(|assessment| !assessments.iter().any(|other| other.finding.is_same(&assessment.finding)));
             assessments.extend(hidden);
             let prior_assessments =
                 assess_overridden_maxmemory(&Assessor { surroundings: before, ..assessor }, &without_owned_values);
@@ -115,7 +115,7 @@ fn add_findings_of_config_map_edit<'a>(
 }
 
 fn add_or_replace<'a>(assessments: &mut Vec<Assessment<'a>>, new: Vec<Assessment<'a>>) {
-    assessments.retain(|old| !new.iter().any(|new| new.violation.is_same(&old.violation)));
+    assessments.retain(|old| !new.iter().any(|new| new.finding.is_same(&old.finding)));
     assessments.extend(new);
 }
 
@@ -134,7 +134,7 @@ fn add_findings_of_resources_behind_service<'a>(
         let assessor = Assessor { history: History::running(), ..Assessor::new(policies, after) };
         findings
             .current
-            .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.violation.needs.is_none()));
+            .extend(assessor.assess(resource).into_iter().filter(|assessment| assessment.finding.needs.is_none()));
         let prior_assessments = Assessor { surroundings: before, ..assessor }.assess(resource);
         findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
     }
@@ -143,7 +143,7 @@ fn add_findings_of_resources_behind_service<'a>(
 /// Replaces each fix that would add maxmemory as an argument, which a request for a ConfigMap can't do.
 fn replace_maxmemory_fixes_with_advice(review: &Review, findings: &mut [Assessment]) {
     for assessment in findings.iter_mut().filter(|assessment| assessment.missing_directive() == Some(MAXMEMORY)) {
-        if is_in_reviewed_config_map(review, assessment) && assessment.violation.when_loaded.is_some() {
+        if is_in_reviewed_config_map(review, assessment) && assessment.finding.when_loaded.is_some() {
             assessment.replace_fix(Fix::display("correct the line"));
         } else if review.kind == RequestKind::ConfigMap && review.client == Client::LoneEdit {
             assessment.replace_fix(Fix::display("keep the maxmemory line"));
@@ -175,7 +175,7 @@ pub(super) fn warn_of_edits_overridden_by_owned_values(policies: &Policies, revi
                 continue;
             }
             let is_denied = unfit.iter().any(|assessment| {
-                assessment.violation.subject == key.container && is_denied_by_policy(policies, assessment)
+                assessment.finding.subject == key.container && is_denied_by_policy(policies, assessment)
             });
             let lacks_maxmemory = find_maxmemory_and_limit(new.as_deref(), &key.container).is_none();
             warnings.push(if key.path == MAXMEMORY && (is_denied || lacks_maxmemory) {

@@ -45,7 +45,7 @@ pub(crate) fn list_denied_findings_for_record(
     let mut denied = Vec::new();
     for assessment in assessor.assess_workload(object, model) {
         if action_for_unfixed_finding(&assessment) == Action::Deny {
-            denied.push(format_recorded_finding_id(&assessment.violation));
+            denied.push(format_recorded_finding_id(&assessment.finding));
         }
     }
     let services = digest_services_exposing_workload(review, object, model)

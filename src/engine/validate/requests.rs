@@ -23,7 +23,7 @@ pub(super) fn replace_memory_request_advice(
 ) {
     for assessment in assessments
         .iter_mut()
-        .filter(|assessment| setting_group_of_rule(&assessment.violation.rule) == Some(SettingGroup::Request))
+        .filter(|assessment| setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Request))
     {
         let Some(component) = review
             .new
@@ -33,7 +33,7 @@ pub(super) fn replace_memory_request_advice(
             continue;
         };
         let container =
-            component.model.redis_containers().find(|container| container.name == assessment.violation.subject);
+            component.model.redis_containers().find(|container| container.name == assessment.finding.subject);
         let request = if component.model.pod_memory.is_unset() {
             container.and_then(|container| container.memory.request.as_ref())
         } else {
@@ -41,7 +41,7 @@ pub(super) fn replace_memory_request_advice(
         };
         let Some(request) = request else { continue };
         if let Some(raised) = find_owned_memory_request_lowered_by_webhook(review, assessment, request) {
-            assessment.violation.replace_fix_with_advice(format!(
+            assessment.finding.replace_fix_with_advice(format!(
                 "another mutating webhook changed it after Plimsoll had set {raised}: have that webhook skip this workload, \
                  or set the limit to {} too",
                 request.text
@@ -49,7 +49,7 @@ pub(super) fn replace_memory_request_advice(
         } else if is_memory_request_lowered(review, assessment, request)
             && action_at_admission(review, assessment, prior_findings) == Action::Deny
         {
-            assessment.violation.replace_fix_with_advice(format!(
+            assessment.finding.replace_fix_with_advice(format!(
                 "raise the request to the limit; or, to get a Pending Pod onto a node, lower the limit to {} too if the data \
                  fits, and delete that Pod",
                 request.text
@@ -62,8 +62,8 @@ pub(super) fn replace_memory_request_advice(
 fn is_memory_request_lowered(review: &Review, assessment: &Assessment, memory_request: &Amount) -> bool {
     let old =
         review.new.get(assessment.component_index).and_then(|component| find_component(&review.old, component.name()));
-    let container = old
-        .and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.violation.subject));
+    let container =
+        old.and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.finding.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
     let of_container = memory.request.as_ref().or(memory.limit.as_ref()).map(|amount| amount.bytes);
     let old_request = old.and_then(|old| old.model.pod_request_bytes()).or(of_container);

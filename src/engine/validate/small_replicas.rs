@@ -65,9 +65,9 @@ fn select_lookups_of_peers(recorder: &LookupRecorder) -> Vec<Lookup> {
 pub(super) fn warn_of_small_replicas(policies: &Policies, review: &Review) -> Vec<String> {
     let mut warnings = Vec::new();
     for assessment in find_small_replicas(policies, review, review.surroundings.inventory) {
-        let action = assessment.policy.action_and_fallback_for(&assessment.violation).0;
+        let action = assessment.policy.action_and_fallback_for(&assessment.finding).0;
         if action >= Action::Warn && assessment.find_exception_title(policies).is_none() {
-            warnings.extend(format_brief_warnings(&assessment.violation, &review.request.target));
+            warnings.extend(format_brief_warnings(&assessment.finding, &review.request.target));
         }
     }
     warnings
@@ -114,7 +114,7 @@ fn check_replica<'p>(
     if let Some(rule) = policy.rules.get(REPLICA_SIZE_RULE) {
         rule.check.check_scene(&Scene::new(&context, replica, object, inventory), &mut violations);
     }
-    violations.into_iter().map(|violation| Assessment::new(policy, violation)).collect()
+    violations.into_iter().map(|finding| Assessment::new(policy, finding)).collect()
 }
 
 fn gets_more_memory(old: &Workload, new: &Workload) -> bool {

@@ -14,7 +14,7 @@ use crate::patch::ownership::{Record, have_same_pod_template};
 use crate::patch::{self, Entry, Key};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Fix, Identity, Violation, ViolationMessage};
+use crate::rules::{self, Finding, Fix, Identity, ViolationMessage};
 use crate::workload::{Container, Needs};
 
 const OWN_VALUES: &str = "set a maxmemory and a memory limit of your own";
@@ -54,10 +54,10 @@ pub(super) fn list_findings_for_unplaced_maxmemory<'p>(
         let (cause, advice) = unplaced.explain(policies, review, own);
         let message = format!("would lose its maxmemory {}, because {cause}", unplaced.maxmemory);
         let message = ViolationMessage::with_container_as_subject(&container.name, message);
-        let violation = Violation::new(identity, rule.info.severity, new.model.place(container.at.clone()), message)
+        let finding = Finding::new(identity, rule.info.severity, new.model.place(container.at.clone()), message)
             .with_fix(Fix::display(&advice.join("; ")));
-        if policy.denies_violation_if_unfixed(&violation) {
-            assessments.push(Assessment::new(policy, violation));
+        if policy.denies_violation_if_unfixed(&finding) {
+            assessments.push(Assessment::new(policy, finding));
         }
     }
     assessments

@@ -9,26 +9,26 @@ use crate::rules::{Fix, SettingGroup, setting_group_of_rule};
 pub(super) fn explain_withheld_limits(assessments: &mut [Assessment]) {
     let mut withheld = Vec::new();
     for limit in assessments.iter() {
-        if setting_group_of_rule(&limit.violation.rule) != Some(SettingGroup::Limit) || !limit.has_safe_fix() {
+        if setting_group_of_rule(&limit.finding.rule) != Some(SettingGroup::Limit) || !limit.has_safe_fix() {
             continue;
         }
         if let Some(WithholdReason::NoCapacity(reason)) = limit.withhold_reasons.last() {
             let advice = format!(
                 "set `resources` with a memory limit and all else that the namespace requires; no limit was added: {reason}"
             );
-            withheld.push((limit.component_index, limit.violation.subject.clone(), advice));
+            withheld.push((limit.component_index, limit.finding.subject.clone(), advice));
         }
     }
     for (component, server, advice) in withheld {
         let maxmemory = assessments.iter_mut().find(|other| {
             other.missing_directive() == Some(MAXMEMORY)
                 && other.component_index == component
-                && other.violation.subject == server
+                && other.finding.subject == server
         });
         if let Some(maxmemory) = maxmemory
             && maxmemory.fix_edits().is_empty()
         {
-            maxmemory.violation.set_fix(Fix::display(&advice));
+            maxmemory.finding.set_fix(Fix::display(&advice));
         }
     }
 }

@@ -2,14 +2,14 @@
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::rules::before::ChangeHarm;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{AddressLoss, LostAddress, Port, Scene, StartVariant, Tristate};
-use crate::rules::violation::Violation;
 
 rule! {
     /// A change cuts clients off from their server
@@ -83,7 +83,7 @@ rule! {
 const MAX_CLIENTS_IN_MESSAGE: usize = 3;
 
 impl SceneRule for ClientsCutOff {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(old_scene) = scene.scene_before_change() else { return };
         for lost in scene.list_addresses_lost_by_change(&old_scene) {
             findings.extend(report_lost_service_address(scene, &lost));
@@ -95,7 +95,7 @@ impl SceneRule for ClientsCutOff {
     }
 }
 
-fn report_lost_service_address(scene: &Scene, lost_address: &LostAddress) -> Option<Violation> {
+fn report_lost_service_address(scene: &Scene, lost_address: &LostAddress) -> Option<Finding> {
     let name = &lost_address.service.name;
     let fault = match lost_address.loss {
         AddressLoss::Service => format!("Service {name} is removed"),
@@ -138,7 +138,7 @@ fn report_lost_service_address(scene: &Scene, lost_address: &LostAddress) -> Opt
     Some(violation.with_severity(severity).with_fix(Fix::display(&advice)))
 }
 
-fn check_network_policies_admit_clients<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+fn check_network_policies_admit_clients<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Finding> {
     let policy = ObjectRef::of(scene.list_ingress_network_policies()?.first()?);
     if old_scene.selecting_services().is_empty() || !old_scene.network_policies_may_admit_client(None) {
         return None;
@@ -163,7 +163,7 @@ fn check_network_policies_admit_clients<'a>(scene: &Scene<'a>, old_scene: &Scene
     Some(ClientsCutOff::finding(scene.workload(), "NetworkPolicy", place, message).with_fix(fix))
 }
 
-fn check_new_password_or_tls_requirement<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Violation> {
+fn check_new_password_or_tls_requirement<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Finding> {
     let server = scene.workload().servers().next()?;
     let predecessor = scene.find_server_before_update(server)?;
     let old_auth = old_scene.ports_and_auth(predecessor);

@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::before::ChangeHarm;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -71,7 +71,7 @@ rule! {
 }
 
 impl SceneRule for ClusterLosesSlots {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if scene.rollout_loses_cluster_membership() {
             let message = "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster".to_owned();

@@ -4,7 +4,8 @@ use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
 use crate::rules::before::ChangeHarm;
 use crate::rules::consent::{RESTART_RULE, advise_annotation};
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -14,7 +15,6 @@ use crate::rules::scene::{
     Scene, ServerChange, StartVariant,
 };
 use crate::rules::transition::{DeployTool, PodReplacement, Teardown};
-use crate::rules::violation::Violation;
 
 rule! {
     /// A change leaves the server's data behind
@@ -84,7 +84,7 @@ rule! {
 }
 
 impl SceneRule for DataLeftBehind {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for succession in scene.list_server_changes() {
             findings.extend(
                 check_server_keeps_data(scene, &succession).or_else(|| check_restart_keeps_data(scene, &succession)),
@@ -93,7 +93,7 @@ impl SceneRule for DataLeftBehind {
     }
 }
 
-fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Violation> {
+fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Finding> {
     let report = |directive: Option<&str>, message: String, advice: &str| {
         build_finding(scene, succession, directive, message, advice)
     };
@@ -138,7 +138,7 @@ fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<V
 }
 
 /// Reports the keys that a declared queue or store loses only because its Pods stop.
-fn check_restart_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Violation> {
+fn check_restart_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Finding> {
     let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
     if scene.context().door != Door::Files || scene.scene_before_change()?.workload().replicas.value() == Some(&0) {
         return None;
@@ -182,7 +182,7 @@ fn report_data_left_behind(
     succession: &ServerChange,
     from: &DataLocation,
     to: Option<&DataLocation>,
-) -> Violation {
+) -> Finding {
     let report = |message: String, advice: &str| build_finding(scene, succession, None, message, advice);
     if succession.new.is_none() {
         let message =
@@ -212,7 +212,7 @@ fn build_finding(
     directive: Option<&str>,
     message: String,
     advice: &str,
-) -> Violation {
+) -> Finding {
     let subject = &succession.new.unwrap_or(succession.old).name;
     DataLeftBehind::finding(scene.workload(), subject, choose_finding_place(scene, succession, directive), message)
         .with_fix(Fix::display(advice))

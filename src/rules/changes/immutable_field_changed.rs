@@ -7,14 +7,14 @@ use crate::kubernetes::{
     text_at,
 };
 use crate::rules::before::ChangeHarm;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::transition::DeployTool;
-use crate::rules::violation::Violation;
 
 rule! {
     /// A change touches a field that the API server won't change
@@ -85,7 +85,7 @@ rule! {
 }
 
 impl SceneRule for ImmutableFieldChanged {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for update in scene.list_old_and_new_object_versions() {
             let is_recreated = scene
                 .find_removal_by_deployer(update.old, Some(update.new))
@@ -99,7 +99,7 @@ impl SceneRule for ImmutableFieldChanged {
     }
 }
 
-fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Violation {
+fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &RefusedChange) -> Finding {
     let object = ObjectRef::of(new);
     let field = Pointer::new(change.field).segments().collect::<Vec<String>>().join(".");
     let verb = if change.field == CLAIM_SIZE { "lower" } else { "change" };

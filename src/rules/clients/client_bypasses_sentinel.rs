@@ -2,13 +2,13 @@
 
 use crate::kubernetes::ClientRole;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 
 rule! {
     /// A client connects to a server instead of asking Sentinel
@@ -94,7 +94,7 @@ rule! {
 }
 
 impl SceneRule for ClientBypassesSentinel {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.servers().next().is_none() || (workload.sentinels.is_none() && workload.watched_by.is_none()) {
             return;

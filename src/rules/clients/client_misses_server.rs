@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Seen, array_at, json, text_at};
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
@@ -15,7 +16,6 @@ use crate::rules::scene::{
     ClientConnection, ConfiguredAddress, Scene, StartupRole, Tristate, is_headless, list_service_name_variants,
     strip_product_and_role_suffixes,
 };
-use crate::rules::violation::Violation;
 
 rule! {
     /// A client has a wrong Service name, port or Secret key, or no password
@@ -105,7 +105,7 @@ rule! {
 }
 
 impl SceneRule for ClientMissesServer {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         // An operator may create more Services and ports than Plimsoll's model of that operator has.
         let knows_services = scene.custom_resource_kind().is_none();
         for connection in scene.list_client_connections(ClientRole::Application) {
@@ -138,7 +138,7 @@ fn build_client_finding(
     topic: &str,
     at: Place,
     problem: &str,
-) -> Violation {
+) -> Finding {
     let client = &connection.from.name;
     ClientMissesServer::finding(scene.workload(), &format!("{client}/{topic}"), at, format!("{client} {problem}"))
 }
@@ -147,7 +147,7 @@ fn check_client_port_is_offered_by_service(
     scene: &Scene,
     connection: &ClientConnection,
     address: &ConfiguredAddress,
-) -> Option<Violation> {
+) -> Option<Finding> {
     let port = address.port?;
     let mut right_port = None;
     // The files may define the same Service several times, once for each environment.
@@ -185,7 +185,7 @@ fn check_password_secret_key_exists(
     scene: &Scene,
     connection: &ClientConnection,
     address: &ConfiguredAddress,
-) -> Option<Violation> {
+) -> Option<Finding> {
     let (at, container) = address.container.as_ref()?;
     let client = &connection.from.name;
     let mut missing = None;
@@ -234,7 +234,7 @@ fn check_password_secret_key_exists(
     missing
 }
 
-fn report_clients_without_password(scene: &Scene, findings: &mut Vec<Violation>) {
+fn report_clients_without_password(scene: &Scene, findings: &mut Vec<Finding>) {
     if scene.context().door != Door::Files {
         return;
     }
@@ -291,7 +291,7 @@ fn find_place_of_sentinel_address(connection: &ClientConnection) -> Option<Place
     Some(connection.from.place_of_host_mention(mention))
 }
 
-fn report_clients_using_old_service_name(scene: &Scene, findings: &mut Vec<Violation>) {
+fn report_clients_using_old_service_name(scene: &Scene, findings: &mut Vec<Finding>) {
     let ports = scene.redis_ports();
     let services = scene
         .selecting_services()

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::kubernetes::ClientRole;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -88,7 +88,7 @@ rule! {
 }
 
 impl SceneRule for ClientSingleNodeOfCluster {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Cluster {
             return;

@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, json, text_at};
 use crate::redis::is_directive;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::precaution::Precaution;
 use crate::rules::profile::{Profiles, WARN};
@@ -12,7 +13,6 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, is_known_server_or_sentinel_image, mount_path};
 
 rule! {
@@ -66,7 +66,7 @@ const DATA_FILE_DIRECTIVES: [(&str, &str); 3] =
     [("dbfilename", "dump.rdb"), ("appendfilename", "appendonly.aof"), ("appenddirname", "appendonlydir")];
 
 impl SceneRule for ConfigFileNotRead {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| starts_without_config_file(scene, server)) {
             let Some((mount, path)) = find_mount_index_and_path_of_unread_config(scene, scene.container_json(server))

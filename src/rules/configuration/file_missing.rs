@@ -6,14 +6,14 @@ use crate::kubernetes::{Snapshot, array_at, text_at};
 use crate::rules::context::Lifecycle;
 use crate::rules::door::Door;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
 
 rule! {
@@ -76,7 +76,7 @@ rule! {
 }
 
 impl SceneRule for FileMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let is_admission = scene.context().door == Door::Admission;
         // The search simulates the Pod again, which the webhook spares a server whose files were all read.

@@ -3,14 +3,14 @@
 use crate::redis::Product;
 use crate::rules::before::ChangeHarm;
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DataCompatibility, Scene};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// An update changes to an image that can't read the stored data
@@ -104,7 +104,7 @@ rule! {
 }
 
 impl SceneRule for ImageCannotReadData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(readability) = scene.check_old_data_compatibility(server) else { continue };
@@ -160,7 +160,7 @@ mod tests {
     use serde_json::json;
 
     use super::ImageCannotReadData;
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes};
 
     const CLAIM: &str =

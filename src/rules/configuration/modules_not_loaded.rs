@@ -1,13 +1,13 @@
 //! A command that skips the script by which an image loads its modules.
 
 use crate::kubernetes::array_at;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::split_repository_and_tag;
 
 rule! {
@@ -52,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for ModulesNotLoaded {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let field = if array_at(scene.container_json(server), "/command").is_empty() { "args" } else { "command" };

@@ -5,14 +5,14 @@ use serde_json::Value;
 use crate::kubernetes::{Pointer, array_at, join_command_and_args_in_lowercase, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_mount_containing_path};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::is_busybox_or_alpine_image;
 
 rule! {
@@ -68,7 +68,7 @@ rule! {
 }
 
 impl SceneRule for PodCannotStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for (at, container) in scene.list_containers_with_pointers() {
             findings.extend(check_env_references_existing_keys(scene, &at, container));
         }
@@ -88,13 +88,13 @@ fn build_pod_start_finding(
     at: Pointer,
     message: impl Into<ViolationMessage>,
     advice: &str,
-) -> Violation {
+) -> Finding {
     PodCannotStart::finding(scene.workload(), subject, scene.workload().place(at), message)
         .with_fix(Fix::display(advice))
 }
 
 /// Among files, another repository may bring the ConfigMap.
-fn check_config_maps_exist(scene: &Scene) -> Option<Violation> {
+fn check_config_maps_exist(scene: &Scene) -> Option<Finding> {
     if scene.context().door != Door::Cluster || scene.custom_resource_kind().is_some() {
         return None;
     }
@@ -108,7 +108,7 @@ fn check_config_maps_exist(scene: &Scene) -> Option<Violation> {
     Some(build_pod_start_finding(scene, "configMap", scene.pointer_in_pod_template("spec"), message, advice))
 }
 
-fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Violation> {
+fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &Value) -> Option<Finding> {
     for (index, entry) in array_at(container, "/env").iter().enumerate() {
         for (field, kind) in [("secretKeyRef", "Secret"), ("configMapKeyRef", "ConfigMap")] {
             let source = &entry["valueFrom"][field];
@@ -131,7 +131,7 @@ fn check_env_references_existing_keys(scene: &Scene, at: &Pointer, container: &V
     None
 }
 
-fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Violation> {
+fn check_volume_items_reference_existing_keys(scene: &Scene) -> Option<Finding> {
     let mounts: Vec<&Value> =
         scene.all_containers().flat_map(|container| array_at(container, "/volumeMounts")).collect();
     for (index, volume) in array_at(scene.pod_spec(), "/volumes").iter().enumerate() {
@@ -171,7 +171,7 @@ fn describe_missing_secret_or_config_map_key(scene: &Scene, kind: &str, source: 
     Some(format!("{kind} {name} has no key {key}"))
 }
 
-fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
+fn check_mounts_have_volumes(scene: &Scene) -> Option<Finding> {
     let claims =
         array_at(scene.object(), "/spec/volumeClaimTemplates").iter().map(|claim| text_at(claim, "/metadata/name"));
     let volumes: Vec<&str> =
@@ -203,7 +203,7 @@ fn check_mounts_have_volumes(scene: &Scene) -> Option<Violation> {
 
 /// Reports an unprivileged init container that runs `sysctl -w`, as guides to Redis recommend. Only `busybox` images
 /// are reported, because other builds of `sysctl` may ignore the error.
-fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Violation> {
+fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Finding> {
     for (index, container) in array_at(scene.pod_spec(), "/initContainers").iter().enumerate() {
         let line = join_command_and_args_in_lowercase(container);
         let command = line.trim_start_matches("/bin/").trim_start_matches("sh -c ").trim();
@@ -230,7 +230,7 @@ fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Violation> 
     None
 }
 
-fn check_pod_security_admission(scene: &Scene) -> Option<Violation> {
+fn check_pod_security_admission(scene: &Scene) -> Option<Finding> {
     let refusal = scene.find_pod_security_refusal()?;
     let message = format!(
         "the namespace enforces the Pod Security level {}, which the Pod breaks, so no Pod is created",

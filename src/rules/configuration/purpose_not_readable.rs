@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 
 rule! {
     /// The webhook can't read the declared purpose
@@ -52,7 +52,7 @@ rule! {
 }
 
 impl SceneRule for PurposeNotReadable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(server) = scene.workload().servers().next() else { return };
         if let Some(mistake) = Self::report_invalid_purpose_declaration(scene, &server.name) {
             findings.push(mistake);
@@ -66,7 +66,7 @@ impl SceneRule for PurposeNotReadable {
 }
 
 impl PurposeNotReadable {
-    fn report_invalid_purpose_declaration(scene: &Scene, subject: &str) -> Option<Violation> {
+    fn report_invalid_purpose_declaration(scene: &Scene, subject: &str) -> Option<Finding> {
         let workload = scene.workload();
         for place in scene.find_purpose_key_pointers("annotations") {
             let Some(value) = place.find(scene.object()) else { continue };
@@ -85,7 +85,7 @@ impl PurposeNotReadable {
         Some(violation.with_fix(Fix::display("write it as an annotation")))
     }
 
-    fn report_missing_purpose_annotation(scene: &Scene, subject: &str, purpose: &KnownPurpose) -> Violation {
+    fn report_missing_purpose_annotation(scene: &Scene, subject: &str, purpose: &KnownPurpose) -> Finding {
         let workload = scene.workload();
         let description = format!("add the annotation `{PURPOSE}: {}`", purpose.value);
         let fix = if scene.operator_may_copy_annotations_to_pods() {

@@ -2,13 +2,13 @@
 
 use crate::redis::{Applied, has_placeholder};
 use crate::rules::before::ChangeHarm;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence};
 
 rule! {
@@ -90,7 +90,7 @@ const AOF_COMMANDS: &str = "append bitfield bitop copy decr decrby del exec flus
     zremrangebyscore zunionstore";
 
 impl SceneRule for RenameHidesAofCommand {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((before, Persistence::Aof | Persistence::Both)) =

@@ -1,7 +1,8 @@
 //! An image that starts as root, with a security context under which that start fails.
 
 use crate::kubernetes::{array_at, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
@@ -10,7 +11,6 @@ use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{
     Container, entrypoint_drops_root_without_capability_check, image_starts_as_root, is_busybox_or_alpine_image,
     keeps_default_capability,
@@ -64,7 +64,7 @@ rule! {
 }
 
 impl SceneRule for RootCannotStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         findings.extend(check_non_redis_containers_running_as_root(scene));
         for redis in workload.redis_containers() {
@@ -114,7 +114,7 @@ fn explain_why_start_as_root_fails(scene: &Scene, redis: &Container) -> Option<S
 }
 
 /// Reports a sidecar or init container that the kubelet refuses to start because it would run as root.
-fn check_non_redis_containers_running_as_root(scene: &Scene) -> Option<Violation> {
+fn check_non_redis_containers_running_as_root(scene: &Scene) -> Option<Finding> {
     let workload = scene.workload();
     for (at, container) in scene.list_containers_with_pointers() {
         let image = text_at(container, "/image");

@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::json_member;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, find_mount_containing_path};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -60,7 +60,7 @@ rule! {
 }
 
 impl SceneRule for SentinelConfigReadOnly {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if scene.custom_resource_kind().is_some() {
             return; // An operator copies the Sentinel's configuration file itself.

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::iter_strings_at;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles};
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 
 rule! {
     /// `daemonize yes` makes the container exit
@@ -56,7 +56,7 @@ rule! {
 }
 
 impl SceneRule for ServerLeavesContainer {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(first_variant) = StartVariant::list_for_container(redis).next() else { continue };

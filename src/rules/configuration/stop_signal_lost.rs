@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{strings_at, text_at};
 use crate::redis::is_official_image;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::shell::{ControlOperator, base_name, list_script_commands, mentions_server_program};
 use crate::workload::{Container, Persistence, split_repository_and_tag};
 
@@ -63,7 +63,7 @@ rule! {
 }
 
 impl SceneRule for StopSignalLost {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let (severity, harm) = match Scene::intended_persistence(server) {

@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 const ONE_CORE: u64 = 1000;
@@ -64,7 +64,7 @@ rule! {
 }
 
 impl SceneRule for CpuLimitBelowOneCore {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(limit) = scene.effective_cpu_resources(server).and_then(|cpu| cpu.limit) else { continue };

@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::rules::applicability::Applicability;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::parameters::CpuParam;
@@ -14,7 +15,6 @@ use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::FactName;
 
 const DEFAULT_MINIMUM: Millicores = Millicores(250);
@@ -81,7 +81,7 @@ rule! {
 }
 
 impl SceneRule for CpuRequestLow {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, CpuParam(minimum)) = (scene.workload(), self.minimum);
         for server in workload.servers() {
             let Some(cpu) = scene.effective_cpu_resources(server) else { continue };

@@ -1,6 +1,7 @@
 //! A Redis server with more threads than cores.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -8,7 +9,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, ThreadDirective};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A server runs more threads than its CPU limit has cores
@@ -53,7 +53,7 @@ rule! {
 }
 
 impl SceneRule for IoThreadsExceedCpu {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(ThreadDirective { directive, count, origin }) = scene.find_directive_with_most_threads(server)

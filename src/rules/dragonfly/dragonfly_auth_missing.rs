@@ -1,12 +1,12 @@
 //! A Dragonfly server that accepts clients without a password.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly requires no password
@@ -54,7 +54,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyAuthMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in
             scene.list_dragonfly_servers().iter().filter(|server| server.port_reachable_by_other_pods("").is_some())
@@ -78,7 +78,7 @@ impl SceneRule for DragonflyAuthMissing {
     }
 }
 
-fn check_memcached_port_without_password(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+fn check_memcached_port_without_password(scene: &Scene, server: &DragonflyServer) -> Option<Finding> {
     let port = server.unauthenticated_memcached_port()?;
     let name = &server.container.name;
     let at = server.flags.get_effective_value("memcached_port").value()?.origin.clone();

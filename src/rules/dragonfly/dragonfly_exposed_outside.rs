@@ -1,6 +1,7 @@
 //! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_port_exposures};
@@ -9,7 +10,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene, Tristate};
-use crate::rules::violation::Violation;
 
 rule! {
     /// Dragonfly's port is open outside the cluster without a password or TLS
@@ -61,7 +61,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyExposedOutside {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let mut exposures = Vec::new();
         for server in scene.list_dragonfly_servers() {
             report_exposures_of_port(&mut exposures, scene, &server, "");
@@ -75,7 +75,7 @@ impl SceneRule for DragonflyExposedOutside {
 /// Adds a finding for each route from outside the cluster to one Dragonfly port that lacks a password or TLS.
 /// `port_flag_prefix` is `admin_` for the admin port, and empty for the main port.
 fn report_exposures_of_port(
-    exposures: &mut Vec<Violation>,
+    exposures: &mut Vec<Finding>,
     scene: &Scene,
     server: &DragonflyServer,
     port_flag_prefix: &str,
@@ -114,7 +114,7 @@ fn report_exposures_of_port(
     }
 }
 
-fn check_memcached_port_exposed(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+fn check_memcached_port_exposed(scene: &Scene, server: &DragonflyServer) -> Option<Finding> {
     let port = server.unauthenticated_memcached_port()?;
     let entrance = find_port_exposures(scene, &scene.list_externally_exposed_services(), server.container, port)
         .into_iter()

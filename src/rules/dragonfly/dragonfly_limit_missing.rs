@@ -1,6 +1,7 @@
 //! A Dragonfly without a memory limit.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
@@ -9,7 +10,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene, Tristate};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly has no memory limit
@@ -57,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyLimitMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in scene.list_dragonfly_servers() {
             let (name, memory) = (&server.container.name, &server.container.memory);

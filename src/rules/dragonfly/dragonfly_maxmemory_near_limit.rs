@@ -1,7 +1,8 @@
 //! A Dragonfly server whose `--maxmemory` is above or too close to its memory limit.
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -12,7 +13,6 @@ use crate::rules::remedy::{AdviceOption, Suggestion};
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's maxmemory leaves no room below the memory limit
@@ -64,7 +64,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyMaxmemoryNearLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for server in scene.list_dragonfly_servers() {
             let (name, memory) = (&server.container.name, &server.container.memory);
             let Some(EffectiveMaxmemory { bytes, flag: Some(at) }) = server.effective_maxmemory() else { continue };

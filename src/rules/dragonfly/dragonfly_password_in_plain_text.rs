@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Place;
 use crate::redis::is_password_placeholder;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::NEW_PASSWORD_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Fact;
 
 rule! {
@@ -56,7 +56,7 @@ rule! {
 const PASSWORD_SETTINGS: [&str; 3] = ["requirepass", "masterauth", "PASSWORD"];
 
 impl SceneRule for DragonflyPasswordInPlainText {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for server in scene.list_dragonfly_servers() {
             let Some(at) = find_plain_text_password(&server) else { continue };
             let name = &server.container.name;

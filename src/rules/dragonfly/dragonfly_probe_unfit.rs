@@ -1,7 +1,8 @@
 //! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
 
 use crate::kubernetes::{Pointer, array_at, strings_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -9,7 +10,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's probes are missing, or restart a healthy server
@@ -63,7 +63,7 @@ rule! {
 const TIMEOUT_SECONDS: i64 = 5;
 
 impl SceneRule for DragonflyProbeUnfit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for server in scene.list_dragonfly_servers() {
             let (probes, prefix) = (&server.container.probes, server.keys.probes_prefix);
             if let Some(port) = server.port_reachable_by_other_pods("")
@@ -132,7 +132,7 @@ fn build_probe_finding(
     topic: &str,
     at: &Pointer,
     message: ViolationMessage,
-) -> Violation {
+) -> Finding {
     let (workload, name) = (scene.workload(), &server.container.name);
     DragonflyProbeUnfit::finding(workload, &format!("{name}/{topic}"), workload.place(at.clone()), message)
 }

@@ -1,7 +1,8 @@
 //! A Dragonfly whose memory request is lower than its limit.
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
@@ -10,7 +11,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly's memory request is below its limit
@@ -57,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for DragonflyRequestBelowLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if !workload.pod_memory.is_unset() {
             return;

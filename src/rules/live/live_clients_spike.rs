@@ -1,14 +1,14 @@
 //! A running server that is about to run out of connections.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, percent_of_whole};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -55,7 +55,7 @@ rule! {
 const MAX_PERCENT_OF_MAXCLIENTS: u64 = 80;
 
 impl ModelRule for LiveClientsSpike {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.is_at_maxclients {
                 return Some(ServerProblem {

@@ -1,14 +1,14 @@
 //! A running node of a Redis Cluster that refuses all clients with CLUSTERDOWN.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -55,7 +55,7 @@ rule! {
 }
 
 impl ModelRule for LiveClusterNotOk {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let cluster = &server.answers.cluster;
             if server.answers.has_uptime_under_ten_seconds()

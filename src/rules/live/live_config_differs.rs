@@ -2,7 +2,8 @@
 
 use crate::redis::{has_one_plain_value, is_settable_only_at_start};
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{
     ServerProblem, check_running_servers, format_config_set_advice, quote_for_redis_cli, sanitize_server_text,
@@ -11,7 +12,6 @@ use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -71,7 +71,7 @@ struct DirectiveDifference {
 }
 
 impl ModelRule for LiveConfigDiffers {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let mut differences = find_directives_differing_from_config(workload, server);
             // Directives that affect the data come first.

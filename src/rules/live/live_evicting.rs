@@ -1,7 +1,8 @@
 //! A running server that evicts keys.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{
@@ -11,7 +12,6 @@ use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{Fields, Workload};
 
 rule! {
@@ -59,7 +59,7 @@ rule! {
 const FULL_PERCENT: u64 = 90;
 
 impl ModelRule for LiveEvicting {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, maxmemory) = (server.answers.bytes_counted_for_maxmemory()?, info.number(MAXMEMORY)?);

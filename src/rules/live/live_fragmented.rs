@@ -1,7 +1,8 @@
 //! A running server whose resident memory (RSS) is much larger than its data.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, format_config_set_advice, percent_of_whole};
@@ -9,7 +10,6 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -62,7 +62,7 @@ const MIN_WASTED_BYTES: u64 = 100 << 20;
 const NEAR_LIMIT_PERCENT: u64 = 90;
 
 impl ModelRule for LiveFragmented {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, rss) = (info.number("used_memory")?, info.number("used_memory_rss")?);

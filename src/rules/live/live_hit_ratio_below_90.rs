@@ -1,14 +1,14 @@
 //! The rule for a running server whose cache hit ratio is below 90%.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, percent_of_whole};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -56,7 +56,7 @@ const MIN_LOOKUPS: u64 = 10_000;
 const MIN_HIT_PERCENT: u64 = 90;
 
 impl ModelRule for LiveHitRatioBelow90 {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (hits, misses) = (info.number("keyspace_hits")?, info.number("keyspace_misses")?);

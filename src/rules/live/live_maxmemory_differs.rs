@@ -2,7 +2,8 @@
 
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -18,7 +19,6 @@ use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Fact, LiveServer, Topology, Workload};
 
 rule! {
@@ -73,7 +73,7 @@ rule! {
 }
 
 impl SceneRule for LiveMaxmemoryDiffers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         check_running_servers::<Self>(findings, workload, |server| {
             let current_problem = check_running_maxmemory(scene.context(), workload, server);

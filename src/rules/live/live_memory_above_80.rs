@@ -2,7 +2,8 @@
 
 use crate::purpose::Purpose;
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{
@@ -13,7 +14,6 @@ use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -63,14 +63,14 @@ rule! {
 const MAX_USED_PERCENT: u64 = 80;
 
 impl ModelRule for LiveMemoryAbove80 {
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let is_queue = scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Queue);
         let mut violations = Vec::new();
         self.check(scene.context(), &mut violations, scene.workload());
         findings.extend(violations.into_iter().map(|violation| violation.waived_if(is_queue)));
     }
 
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let (used, maxmemory) = (server.answers.bytes_counted_for_maxmemory()?, info.number(MAXMEMORY)?);

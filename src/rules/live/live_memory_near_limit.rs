@@ -1,7 +1,8 @@
 //! The rule for a running server whose memory use is close to its container's limit.
 
 use crate::kubernetes::Quantity;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -16,7 +17,6 @@ use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::LiveServer;
 
 rule! {
@@ -76,7 +76,7 @@ const UNBOUNDED_PERCENT: u64 = 75;
 const BOUNDED_PERCENT: u64 = 90;
 
 impl SceneRule for LiveMemoryNearLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         check_running_servers::<Self>(findings, scene.workload(), |server| {
             check_memory_use_against_limit(scene, server)
         });

@@ -1,13 +1,13 @@
 //! The rule for a running server that was blocked for a second or longer.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, sanitize_server_text};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -55,7 +55,7 @@ rule! {
 const LONG_PAUSE_MILLIS: u64 = 1000;
 
 impl ModelRule for LivePaused {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let (event, longest) =
                 find_longest_latency_event(server).filter(|(_, longest)| *longest >= LONG_PAUSE_MILLIS)?;

@@ -1,7 +1,8 @@
 //! The rule for a running queue that has used more than half of its maxmemory.
 
 use crate::purpose::{KnownPurpose, Purpose};
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -14,7 +15,6 @@ use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, Workload};
 
 rule! {
@@ -68,7 +68,7 @@ const FILLING_PERCENT: u64 = 50;
 const FULL_PERCENT: u64 = 95;
 
 impl SceneRule for LiveQueueFilling {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.value == Purpose::Queue) else { return };
         let mut filling = Vec::new();
         check_running_servers::<Self>(&mut filling, scene.workload(), |server| {

@@ -1,14 +1,14 @@
 //! The rule for running Sentinels of which too few are reachable to agree on a failover.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers, quote_for_redis_cli, sanitize_server_text};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -53,7 +53,7 @@ rule! {
 }
 
 impl ModelRule for LiveQuorumUnreachable {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.has_uptime_under_ten_seconds() {
                 return None;

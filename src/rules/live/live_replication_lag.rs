@@ -1,7 +1,8 @@
 //! The rule for a running replica that is behind its master or disconnected from it.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers};
@@ -10,7 +11,6 @@ use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{Answers, MemoryContent, Workload};
 
 rule! {
@@ -61,7 +61,7 @@ rule! {
 const MAX_DOWN_SECONDS: u64 = 10;
 
 impl ModelRule for LiveReplicationLag {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             if server.answers.has_uptime_under_ten_seconds() {
                 return None;

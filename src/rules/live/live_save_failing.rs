@@ -1,14 +1,14 @@
 //! The rule for a running server that cannot write its data to disk.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, check_running_servers};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{Fields, Workload};
 
 rule! {
@@ -64,7 +64,7 @@ const SAVE_STATUS_FIELDS: [(&str, &str); 3] = [
 const MINUTE: u64 = 60;
 
 impl ModelRule for LiveSaveFailing {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let info = &server.answers.info;
             let failed: Vec<&str> = SAVE_STATUS_FIELDS

@@ -1,7 +1,8 @@
 //! The rule for slots of a running Redis Cluster that no master serves.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -9,7 +10,6 @@ use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncov
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 rule! {
@@ -60,7 +60,7 @@ rule! {
 const MAX_LISTED_RANGES: usize = 4;
 
 impl ModelRule for LiveSlotsUncovered {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let all = u64::from(SLOTS);
             let missing = count_uncovered_slots(server)

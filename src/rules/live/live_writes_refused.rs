@@ -1,14 +1,14 @@
 //! The rule for a running server that has refused writes, whether or not it is still full.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::live_check::{ServerProblem, advise_on_full_server, check_running_servers};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::profile::{AUDIT, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::Violation;
 use crate::workload::{Answers, Workload};
 
 rule! {
@@ -52,7 +52,7 @@ rule! {
 }
 
 impl ModelRule for LiveWritesRefused {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         check_running_servers::<Self>(findings, workload, |server| {
             let message = describe_refused_writes(&server.answers)?;
             let fix = if server.answers.has_room_for_its_peak() {

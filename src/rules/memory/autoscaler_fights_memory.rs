@@ -1,7 +1,8 @@
 //! The rule for an autoscaler that may take away memory or Sentinels that Redis needs.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 /// The smallest number of Sentinels that can still fail over after losing one.
@@ -82,14 +82,14 @@ rule! {
 }
 
 impl SceneRule for AutoscalerFightsMemory {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         findings
             .extend(scene.workload().servers().filter_map(|server| check_vertical_autoscaler_minimum(scene, server)));
         findings.extend(check_autoscaler_keeps_enough_sentinels(scene));
     }
 }
 
-fn check_vertical_autoscaler_minimum(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_vertical_autoscaler_minimum(scene: &Scene, server: &Container) -> Option<Finding> {
     let scaler = scene.find_memory_autoscaler(server)?;
     let context = scene.context();
     let maxmemory = server.config.as_ref()?.maxmemory.value().map(|setting| setting.value).filter(|bytes| *bytes > 0);
@@ -121,7 +121,7 @@ fn check_vertical_autoscaler_minimum(scene: &Scene, server: &Container) -> Optio
     Some(AutoscalerFightsMemory::finding(scene.workload(), &server.name, place, message).with_fix(Fix::display(&fix)))
 }
 
-fn check_autoscaler_keeps_enough_sentinels(scene: &Scene) -> Option<Violation> {
+fn check_autoscaler_keeps_enough_sentinels(scene: &Scene) -> Option<Finding> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
     let (autoscaler, fewest_pods) = scene.find_hpa_with_min_replicas()?;

@@ -2,14 +2,14 @@
 
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::rules::weak_points::ServerAtMaxmemory;
 
 rule! {
@@ -72,7 +72,7 @@ rule! {
 }
 
 impl SceneRule for BurstExceedsHeadroom {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(full) =

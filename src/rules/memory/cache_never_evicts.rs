@@ -1,7 +1,8 @@
 //! The rule for a cache without an eviction policy.
 
 use crate::rules::cost::MAXMEMORY_POLICY;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
@@ -9,7 +10,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A cache has no eviction policy
@@ -58,7 +58,7 @@ rule! {
 }
 
 impl SceneRule for CacheNeverEvicts {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_cache_by_declaration_or_labels()) else {
             return;
         };

@@ -5,7 +5,8 @@ use crate::redis::{BUS_PROTECTION, RefusalKind, Server};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::input::RequiredRuleInput;
@@ -13,7 +14,6 @@ use crate::rules::profile::{DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
-use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Config, ConfigProblem, Container, Workload, WrongStart};
 
 /// The marker in a finding's subject for directives whose combination keeps the server from starting.
@@ -96,7 +96,7 @@ rule! {
 }
 
 impl ModelRule for ConfigNotAccepted {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for redis in workload.redis_containers() {
             let Some(config) = &redis.config else { continue };
             // Report each directive once: redis-server exits at the first bad line, so further findings would only
@@ -113,7 +113,7 @@ impl ModelRule for ConfigNotAccepted {
         }
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         self.check(scene.context(), findings, scene.workload());
         for redis in scene.workload().redis_containers() {
             findings.extend(report_misspelt_directives(scene.workload(), redis));
@@ -132,7 +132,7 @@ impl ModelRule for ConfigNotAccepted {
     }
 }
 
-fn report_refused_line(workload: &Workload, redis: &Container, config: &Config, problem: &ConfigProblem) -> Violation {
+fn report_refused_line(workload: &Workload, redis: &Container, config: &Config, problem: &ConfigProblem) -> Finding {
     let subject = format!("{}/{}", redis.name, problem.directive.as_deref().unwrap_or("the configuration"));
     let message =
         ViolationMessage::with_container_label(&redis.name, format!("redis-server refuses {}", problem.message));
@@ -146,7 +146,7 @@ fn report_refused_line(workload: &Workload, redis: &Container, config: &Config, 
 }
 
 /// Reports the values that stop a server although Plimsoll lacks the table of its exact release.
-fn report_wrong_values(workload: &Workload, redis: &Container) -> Vec<Violation> {
+fn report_wrong_values(workload: &Workload, redis: &Container) -> Vec<Finding> {
     let mut findings = Vec::new();
     let Some(config) = &redis.config else { return findings };
     let mut reported: Vec<_> =
@@ -162,8 +162,8 @@ fn report_wrong_values(workload: &Workload, redis: &Container) -> Vec<Violation>
 
 /// Reports directive names that look like typos of real ones. No known release accepts such a name, so the version
 /// behind the image's tag does not matter.
-fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Violation> {
-    let mut findings: Vec<Violation> = Vec::new();
+fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = Vec::new();
     let Some(config) = &redis.config else { return findings };
     for problem in &config.problems {
         let Some((meant, name)) =
@@ -185,7 +185,7 @@ fn report_misspelt_directives(workload: &Workload, redis: &Container) -> Vec<Vio
     findings
 }
 
-fn report_wrong_start_of_hardened_image(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_wrong_start_of_hardened_image(scene: &Scene, redis: &Container) -> Option<Finding> {
     let (sentence, advice) = match StartVariant::list_for_container(redis).next()?.wrong_start()? {
         WrongStart::ProgramMissing => (
             "it can't start: this image takes the first of `args` for a program",
@@ -206,7 +206,7 @@ fn report_wrong_start_of_hardened_image(scene: &Scene, redis: &Container) -> Opt
     Some(finding.with_fix(Fix::display(advice)))
 }
 
-fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Finding> {
     let (workload, name) = (scene.workload(), scene.find_missing_bitnami_tls_variable(redis)?);
     let message = ViolationMessage::with_container_label(
         &redis.name,
@@ -219,7 +219,7 @@ fn report_missing_tls_variable(scene: &Scene, redis: &Container) -> Option<Viola
 
 /// Reports conflicting directives if every execution path that starts the server has a conflict, and no script may
 /// correct it or start another server.
-fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Finding> {
     let mut first = None;
     for variant in StartVariant::list_for_container(redis) {
         let conflict = variant.find_fatal_directive_conflict()?;
@@ -244,7 +244,7 @@ fn report_conflicting_directives(scene: &Scene, redis: &Container) -> Option<Vio
 }
 
 /// Reports a Cluster node whose Redis release refuses to start because the Cluster bus has no TLS.
-fn report_cluster_bus_without_tls(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_cluster_bus_without_tls(scene: &Scene, redis: &Container) -> Option<Finding> {
     const WITH_TLS: &str = "set `tls-cluster yes` with certificates, which cuts a node off until all nodes have it";
     let bus = scene.find_cluster_bus_start_failure(redis)?;
     let sentence = match bus.cause {
@@ -274,7 +274,7 @@ fn report_cluster_bus_without_tls(scene: &Scene, redis: &Container) -> Option<Vi
 
 /// Lowers a finding to medium and exempts it from denial, because it applies only to some of the releases that the
 /// image may contain.
-fn downgrade_to_warning(mut finding: Violation) -> Violation {
+fn downgrade_to_warning(mut finding: Finding) -> Finding {
     finding.is_never_denied = true;
     finding.with_severity(Severity::Medium)
 }
@@ -295,7 +295,7 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::memory::config_not_accepted::ConfigNotAccepted;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 

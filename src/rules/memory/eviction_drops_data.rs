@@ -3,13 +3,13 @@
 use crate::purpose::Purpose;
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::existing_data::has_no_maxmemory;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_evicting_maxmemory_policy};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A queue or store evicts keys
@@ -60,7 +60,7 @@ rule! {
 }
 
 impl SceneRule for EvictionDropsData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(purpose) = scene.purpose().filter(|purpose| purpose.is_queue_or_store()) else { return };
         let workload = scene.workload();
         for server in workload.servers().filter(|server| !workload.is_permanent_replica_of_other_workload(server)) {

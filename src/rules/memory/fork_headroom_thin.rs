@@ -7,7 +7,8 @@ use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
@@ -20,7 +21,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::Container;
 
@@ -92,7 +92,7 @@ rule! {
 }
 
 impl SceneRule for ForkHeadroomThin {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let severity = match scene.expected_writes() {
             None => Severity::Info,

@@ -3,7 +3,8 @@
 use super::maxmemory_missing::MaxmemoryMissing;
 use crate::rules::context::Context;
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
@@ -16,7 +17,6 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, FactName, Workload};
 
 rule! {
@@ -77,7 +77,7 @@ const KILLED: &str = "a full server can be OOMKilled";
 const KILLED_UNDER_LOAD: &str = "a full server can be OOMKilled under heavy writes or slow clients";
 
 impl ModelRule for MaxmemoryAboveRatio {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
             let limits = server.memory.most_bytes().zip(server.memory.limit_text());

@@ -1,6 +1,7 @@
 //! The rule for a maxmemory that leaves most of the memory limit unused.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Storage;
 
 /// A write load so heavy that a fork copies the whole data set.
@@ -60,7 +60,7 @@ rule! {
 }
 
 impl SceneRule for MaxmemoryFarBelowLimit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, derivation) = (scene.workload(), scene.context().derivation);
         for server in workload.servers() {
             let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());

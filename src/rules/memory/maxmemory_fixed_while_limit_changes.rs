@@ -1,7 +1,8 @@
 //! The rule for an update that changes the memory limit but not maxmemory.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{AtResize, Doors, FixSafety, SettingGroup, Stage, Strongest};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::resource_fix::ResourceFix;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Workload};
 
 rule! {
@@ -70,7 +70,7 @@ rule! {
 }
 
 impl ModelRule for MaxmemoryFixedWhileLimitChanges {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(old) = context.old else { return };
         for server in workload.servers() {
             let Some(before) = old.servers().find(|before| before.name == server.name) else { continue };

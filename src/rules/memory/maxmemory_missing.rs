@@ -6,7 +6,8 @@ use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::DirectiveValue;
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::input::RequiredRuleInput;
@@ -22,7 +23,6 @@ use crate::rules::rule::SceneRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{ConfigLoadEffect, Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Topology, Workload, Wrong};
 
 rule! {
@@ -95,7 +95,7 @@ rule! {
 }
 
 impl SceneRule for MaxmemoryMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (context, workload) = (scene.context(), scene.workload());
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
@@ -135,7 +135,7 @@ impl SceneRule for MaxmemoryMissing {
 
 impl MaxmemoryMissing {
     /// Gives a new server a maxmemory that its unread flags override if they have one.
-    fn bound_before_unread_flags(scene: &Scene, server: &Container) -> Option<Violation> {
+    fn bound_before_unread_flags(scene: &Scene, server: &Container) -> Option<Finding> {
         let (context, workload) = (scene.context(), scene.workload());
         let variable = server.config.as_ref()?.later_flags?;
         server.memory.limit_bytes()?;
@@ -160,7 +160,7 @@ impl MaxmemoryMissing {
 
     /// Gives a server the maxmemory or the share of its limit that its resource asks for, and the operator ignores by
     /// default.
-    fn bound_without_operator_gate(scene: &Scene, server: &Container) -> Option<Violation> {
+    fn bound_without_operator_gate(scene: &Scene, server: &Container) -> Option<Finding> {
         let (context, workload) = (scene.context(), scene.workload());
         let may_write =
             context.lifecycle == Lifecycle::Creating || context.owned.contains(&server.name, size::MAXMEMORY);

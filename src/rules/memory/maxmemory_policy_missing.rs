@@ -8,7 +8,8 @@ use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size;
 use crate::rules::profile::{AUDIT, MUTATE_OR_WARN, Profiles, WARN};
@@ -17,7 +18,6 @@ use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 const DIRECTIVE: &str = "maxmemory-policy";
@@ -117,7 +117,7 @@ rule! {
 }
 
 impl ModelRule for MaxmemoryPolicyMissing {
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let mut violations = Vec::new();
         self.check(scene.context(), &mut violations, scene.workload());
         for violation in violations {
@@ -129,7 +129,7 @@ impl ModelRule for MaxmemoryPolicyMissing {
         }
     }
 
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let Some(config) = &server.config else { continue };
             if !config.directive(DIRECTIVE).is_unset() {
@@ -155,11 +155,11 @@ impl MaxmemoryPolicyMissing {
     /// Adjusts the violation's fix to the server's purpose, which takes precedence over the rule's parameter `default`.
     fn adjust_fix_to_purpose(
         &self,
-        mut violation: Violation,
+        mut violation: Finding,
         scene: &Scene,
         server: &Container,
         purpose: &KnownPurpose,
-    ) -> Violation {
+    ) -> Finding {
         if !purpose.is_queue_or_store() && !purpose.is_cache_by_declaration_or_labels() {
             return violation;
         }

@@ -5,7 +5,8 @@ use serde::Deserialize;
 
 use crate::purpose::KnownPurpose;
 use crate::rules::cost::{EvictableKeys, FixSideEffect, MAXMEMORY_POLICY};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -14,7 +15,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Persistence, Topology};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -81,7 +81,7 @@ rule! {
 }
 
 impl SceneRule for MaxmemoryPolicyUnfit {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let known = scene.purpose();
         let purpose = match known.filter(|known| known.is_declared()) {

@@ -8,7 +8,8 @@ use crate::rules::before::ChangeHarm;
 use crate::rules::consent::{FIRST_BOUND_RULE, advise_annotation};
 use crate::rules::door::Door;
 use crate::rules::existing_data::has_no_maxmemory;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::first_limit::SMALLEST_FIRST_LIMIT;
@@ -19,7 +20,6 @@ use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{PredictedDataOutcome, Scene, StartupRole, find_evicting_maxmemory_policy};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Memory, Needs, VolumeSource};
 
 rule! {
@@ -127,7 +127,7 @@ rule! {
 }
 
 impl SceneRule for MemoryLimitBelowData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         // A Pod that is resized in place does not restart, so it does not load its data again.
         if scene.workload().object.kind == "Pod" {
             return;
@@ -138,7 +138,7 @@ impl SceneRule for MemoryLimitBelowData {
     }
 }
 
-fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Finding> {
     let deleted_server = scene.find_deleted_server_with_persistence(server);
     let (workload, old_server) =
         (scene.workload(), deleted_server.or_else(|| scene.find_server_before_update(server))?);
@@ -217,7 +217,7 @@ fn check_newly_added_memory_limit(
     old_server: &Container,
     server: &Container,
     limit: u64,
-) -> Option<Violation> {
+) -> Option<Finding> {
     if scene.context().door != Door::Files {
         return None;
     }
@@ -248,7 +248,7 @@ fn check_newly_added_memory_limit(
 
 /// Reports the first limit of a declared queue or store, or a first maxmemory that makes it evict. A mark or an adoption
 /// in the files shows that the running server has the value already.
-fn check_first_bound(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_first_bound(scene: &Scene, server: &Container) -> Option<Finding> {
     let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
     if scene.context().door != Door::Files {
         return None;

@@ -13,7 +13,8 @@ use crate::rules::chart_fix::ChartTopic;
 use crate::rules::configured::ConfiguredRule;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, GivenMemory, SettingGroup, Stage};
 use crate::rules::live_check::estimate_limit_from_used_memory;
@@ -33,7 +34,6 @@ use crate::rules::resize::list_resize_edits;
 use crate::rules::rule::{SceneRule, SceneRuleAdapter};
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Needs, Persistence, Role, Storage, Workload, has_sign_of_server};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -133,7 +133,7 @@ rule! {
 }
 
 impl SceneRule for MemoryLimitMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         self.report_servers_without_limit(scene, findings);
         if let Some(limit) = self.given.filter(|_| self.resizes) {
             for resize in scene.workload().servers().flat_map(|server| list_resize_edits(scene, server, limit)) {
@@ -149,7 +149,7 @@ impl SceneRule for MemoryLimitMissing {
 }
 
 impl MemoryLimitMissing {
-    fn report_servers_without_limit(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn report_servers_without_limit(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (context, workload) = (scene.context(), scene.workload());
         if workload.pod_memory.malformed.iter().any(|malformed| malformed.is_limit) {
             return; // The Pod has a limit, although it is malformed.
@@ -193,7 +193,7 @@ impl MemoryLimitMissing {
         }
     }
 
-    fn report(workload: &Workload, container: &Container, message: ViolationMessage, fix: Fix) -> Violation {
+    fn report(workload: &Workload, container: &Container, message: ViolationMessage, fix: Fix) -> Finding {
         Self::finding(workload, &container.name, workload.place(container.at.join("resources")), message)
             .with_consequence("it can use up the memory of its node")
             .with_fix(fix)

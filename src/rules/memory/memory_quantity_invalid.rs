@@ -3,7 +3,8 @@
 use crate::kubernetes::Quantity;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Malformed, Workload, Wrong};
 
 /// The maximum number of characters of a malformed quantity that a message quotes.
@@ -64,7 +64,7 @@ rule! {
 }
 
 impl ModelRule for MemoryQuantityInvalid {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for redis in workload.redis_containers() {
             for malformed in
                 redis.memory.malformed.iter().filter(|malformed| is_invalid_rather_than_placeholder(malformed))
@@ -94,7 +94,7 @@ fn report_malformed_quantity(
     message: ViolationMessage,
     subject: &str,
     malformed: &Malformed,
-) -> Violation {
+) -> Finding {
     let place = workload.place(malformed.at.clone());
     MemoryQuantityInvalid::finding(workload, subject, place, message)
         .with_fix(suggest_corrected_quantity(malformed))

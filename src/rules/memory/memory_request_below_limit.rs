@@ -4,7 +4,8 @@ use super::memory_limit_missing::MemoryLimitMissing;
 use super::memory_request_missing::MemoryRequestMissing;
 use crate::kubernetes::Quantity;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
@@ -13,7 +14,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, Workload};
 
 const EVICTION: &str = "a full node can evict its Pod";
@@ -77,7 +77,7 @@ rule! {
 }
 
 impl ModelRule for MemoryRequestBelowLimit {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         findings.extend(check_pod_level_request(workload));
         for redis in workload.redis_containers() {
             let limit = redis.memory.limit_bytes().zip(redis.memory.limit_text());
@@ -136,7 +136,7 @@ impl ModelRule for MemoryRequestBelowLimit {
         }
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let earlier_count = findings.len();
         self.check(scene.context(), findings, scene.workload());
         if !scene.workload().pod_memory.is_unset() {
@@ -155,7 +155,7 @@ impl ModelRule for MemoryRequestBelowLimit {
 }
 
 /// Reports a container that sets no memory itself, and gets a request below its limit from a LimitRange.
-fn check_limit_range_defaults(workload: &Workload, redis: &Container) -> Option<Violation> {
+fn check_limit_range_defaults(workload: &Workload, redis: &Container) -> Option<Finding> {
     let (request, limit) = redis.memory.default_request.zip(redis.memory.default_limit)?;
     if redis.memory.limit.is_some() || request >= limit || request == 0 || !workload.pod_memory.is_unset() {
         return None;
@@ -203,7 +203,7 @@ fn choose_severity(redis: &Container, request: u64, limit: u64) -> Severity {
 }
 
 /// Reports a Pod with Pod-level resources whose memory request differs from its limit.
-fn check_pod_level_request(workload: &Workload) -> Option<Violation> {
+fn check_pod_level_request(workload: &Workload) -> Option<Finding> {
     let (request, limit) = workload.pod_request_bytes().zip(workload.pod_limit_bytes())?;
     let pod = &workload.pod_memory;
     // Kubernetes accepts a request above the sum of the containers' limits.

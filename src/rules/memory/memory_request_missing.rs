@@ -2,7 +2,8 @@
 
 use super::memory_limit_missing::MemoryLimitMissing;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
@@ -10,7 +11,6 @@ use crate::rules::remedy::Decision;
 use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Role, Workload};
 
 /// The usual limit for a Sentinel.
@@ -61,7 +61,7 @@ rule! {
 }
 
 impl ModelRule for MemoryRequestMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         // `memory-request-below-limit` raises a Pod-level request of 0 to the Pod's limit.
         if workload.pod_request_bytes().max(workload.pod_limit_bytes()) > Some(0)
             || !workload.pod_memory.malformed.is_empty()

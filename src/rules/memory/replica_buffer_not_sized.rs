@@ -2,7 +2,8 @@
 
 use crate::redis::REPLICA_BUFFER;
 use crate::rules::cost::FixSideEffect;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
@@ -12,7 +13,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::{Container, Topology};
 
@@ -73,7 +73,7 @@ rule! {
 }
 
 impl SceneRule for ReplicaBufferNotSized {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload
             .servers()

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Quantity, array_at, text_at};
-use crate::rules::finding::{Edit, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Edit, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
@@ -15,7 +16,6 @@ use crate::rules::rule::{Described, SceneRule};
 use crate::rules::rule_id::RuleId;
 use crate::rules::scene::{Scene, StartupRole};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Topology, Workload};
 
 rule! {
@@ -95,7 +95,7 @@ rule! {
 pub(crate) const REPLICA_SIZE_RULE: &str = ReplicaSmallerThanMaster::INFO.id;
 
 impl SceneRule for ReplicaSmallerThanMaster {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let (Some(limit), Some(StartupRole::Replica(host))) = (server.memory.limit_bytes(), scene.find_startup_role())

@@ -1,7 +1,8 @@
 //! The rule for a server whose subscriber output buffer is too large for its small memory limit.
 
 use crate::redis::SUBSCRIBER_BUFFER;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::resilient::{DEFAULT_SUBSCRIBER_BYTES, OutputBufferClass};
 use crate::rules::maxmemory::size;
@@ -9,7 +10,6 @@ use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A subscriber's output buffer is not sized to a small memory limit
@@ -70,7 +70,7 @@ rule! {
 }
 
 impl SceneRule for SubscriberBufferNotSized {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(fix) = scene.propose_buffer_size_from_memory_limit(server, OutputBufferClass::Subscriber) else {

@@ -1,7 +1,8 @@
 //! The rule for a server whose clients' buffers can together outgrow its memory limit.
 
 use crate::redis::MAXMEMORY_CLIENTS;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::limit::Sizing;
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
@@ -10,7 +11,6 @@ use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 rule! {
@@ -73,7 +73,7 @@ rule! {
 }
 
 impl SceneRule for TotalBufferNotSized {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         // `derive: headroom` has left room for the clients' buffers as they are.
         if scene.context().derivation.headroom().is_some() {
             return;

@@ -1,13 +1,13 @@
 //! The rule for Redis metrics that are scraped but used by no alert.
 
 use crate::kubernetes::{Kind, json};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, ScrapeStatus};
-use crate::rules::violation::Violation;
 
 rule! {
     /// No alert uses the metrics of Redis
@@ -81,7 +81,7 @@ rule! {
 }
 
 impl SceneRule for AlertsMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, Some(exporter)) = (scene.workload(), scene.find_exporter_container()) else { return };
         let Some(rules) =
             scene.list_in_all_namespaces(&Kind::PROMETHEUS_RULE).filter(|_| scene.has_complete_inventory())

@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, Kind, array_at, join_command_and_args_in_lowercase};
 use crate::operators::OperatorFeature;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -14,7 +15,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Auth, EnvValue, HostKind, Scene, Tristate};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{ChartRelease, Container, Role, split_repository_and_tag};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -93,7 +93,7 @@ rule! {
 const LOGIN_VARIABLES: [&str; 3] = ["REDIS_PASSWORD", "REDIS_PASSWORD_FILE", "REDIS_USER"];
 
 impl SceneRule for ExporterMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         findings.extend(check_exporter_has_password(scene, server));
@@ -125,7 +125,7 @@ impl SceneRule for ExporterMissing {
 }
 
 /// Reports an exporter sidecar that is known to lack the password which its server requires.
-fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_exporter_has_password(scene: &Scene, server: &Container) -> Option<Finding> {
     let workload = scene.workload();
     let exporter = scene.find_exporter_container()?;
     if scene.custom_resource_kind().is_some() || workload.servers().count() != 1 {

@@ -1,12 +1,12 @@
 //! The rule for an exporter that Prometheus does not scrape.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, ScrapeStatus};
-use crate::rules::violation::Violation;
 
 rule! {
     /// Nothing scrapes the exporter
@@ -72,7 +72,7 @@ rule! {
 }
 
 impl SceneRule for MonitorMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, Some(exporter)) = (scene.workload(), scene.find_exporter_container()) else { return };
         let (place, message, fix) = match scene.find_scrape_status(exporter) {
             ScrapeStatus::WrongPort(place, correct_port) => {

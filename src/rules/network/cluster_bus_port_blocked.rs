@@ -4,13 +4,13 @@ use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at};
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Edit, Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Edit, Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, Scene, StartVariant, TrafficDirection};
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -78,7 +78,7 @@ rule! {
 const BUS_OFFSET: u16 = 10000;
 
 impl SceneRule for ClusterBusPortBlocked {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         if matches!(scene.workload().topology, Topology::Cluster | Topology::Sentinel) && scene.has_network_policies() {
             let blocked = report_blocked_peer_port(scene, TrafficDirection::Ingress)
                 .or_else(|| report_blocked_peer_port(scene, TrafficDirection::Egress));
@@ -87,7 +87,7 @@ impl SceneRule for ClusterBusPortBlocked {
     }
 }
 
-fn report_blocked_peer_port(scene: &Scene, direction: TrafficDirection) -> Option<Violation> {
+fn report_blocked_peer_port(scene: &Scene, direction: TrafficDirection) -> Option<Finding> {
     let workload = scene.workload();
     let (port, port_name, harm) =
         workload.redis_containers().find_map(|redis| find_cluster_bus_or_sentinel_port(scene, redis))?;
@@ -145,7 +145,7 @@ fn find_cluster_bus_or_sentinel_port(scene: &Scene, redis: &Container) -> Option
     Some((bus, "the Cluster bus", "the nodes mark each other as failed"))
 }
 
-fn report_blocked_client_port(scene: &Scene) -> Option<Violation> {
+fn report_blocked_client_port(scene: &Scene) -> Option<Finding> {
     let workload = scene.workload();
     let ports: Vec<u16> = workload.servers().flat_map(|server| scene.ports_and_auth(server).open_ports()).collect();
     let policies = scene.list_ingress_network_policies()?;
@@ -173,7 +173,7 @@ fn selector_for_workload_pods(scene: &Scene) -> Value {
 #[cfg(test)]
 mod tests {
     use super::ClusterBusPortBlocked;
-    use crate::rules::finding::Edit;
+    use crate::rules::fix::Edit;
     use crate::rules::testing::{Fixture, finds, passes};
 
     const CLUSTER: &str = "{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}";

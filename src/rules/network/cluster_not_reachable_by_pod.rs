@@ -5,14 +5,14 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, is_exposed_outside_cluster, iter_strings_at, json, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, EnvValue, MountedFile, Scene, StartVariant, is_internal_load_balancer};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -72,7 +72,7 @@ const HOSTNAME: &str = "cluster-announce-hostname";
 const IP: &str = "cluster-announce-ip";
 
 impl SceneRule for ClusterNotReachableByPod {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Cluster || scene.custom_resource_kind().is_some() {
             return;

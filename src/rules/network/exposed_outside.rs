@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, guess_public_image_behind_private_copy};
 
 /// The profile setting that denies, except for an info finding, such as a private load balancer in front of a server
@@ -90,10 +90,10 @@ pub(crate) struct PortExposure {
 }
 
 impl SceneRule for ExposedOutside {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let services = scene.list_externally_exposed_services();
-        let mut worst: Option<Violation> = None;
+        let mut worst: Option<Finding> = None;
         for redis in workload.redis_containers() {
             let auth = scene.ports_and_auth(redis);
             for port in auth.open_ports() {
@@ -136,7 +136,7 @@ impl SceneRule for ExposedOutside {
 
 /// Reports an exposed container with a private image that looks like a copy of a public Redis image, if it is unknown
 /// whether the container requires a password.
-fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> Option<Violation> {
+fn check_exposed_copies_of_redis_images(scene: &Scene, services: &[&Value]) -> Option<Finding> {
     if scene.custom_resource_kind().is_some() {
         return None;
     }
@@ -217,7 +217,7 @@ fn is_restricted_load_balancer(service: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ExposedOutside;
-    use crate::rules::finding::Severity::{self, High, Info, Medium};
+    use crate::rules::fix::Severity::{self, High, Info, Medium};
     use crate::rules::testing::{Fixture, finds, passes, with_service};
 
     const BALANCER: &str = "type: LoadBalancer, ports: [{port: 6379}]";

@@ -3,14 +3,14 @@
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
 use crate::rules::door::Door;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
 rule! {
@@ -84,7 +84,7 @@ rule! {
 }
 
 impl ModelRule for GoverningServiceMissing {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         let mut severity = if workload.topology == Topology::Standalone { Severity::Medium } else { Severity::High };
         let (message, fix) = if governing.name.is_empty() {

@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, scalar_to_string, service_selects_labels, text_at};
 use crate::redis::has_placeholder;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 
 rule! {
     /// The governing Service does not select the StatefulSet's Pods
@@ -63,7 +63,7 @@ rule! {
 }
 
 impl SceneRule for GoverningServiceSelectsOthers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(service) = scene.governing_service() else { return };
         if scene.custom_resource_kind().is_some() {

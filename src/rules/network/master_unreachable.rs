@@ -3,14 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConnectionBlocker, Scene};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology};
 
 rule! {
@@ -81,7 +81,7 @@ rule! {
 }
 
 impl SceneRule for MasterUnreachable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Standalone && scene.custom_resource_kind().is_none() {
             // The containers of a Pod share one network, so one finding covers all of them.
@@ -91,7 +91,7 @@ impl SceneRule for MasterUnreachable {
     }
 }
 
-fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
+fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
     let links = scene.list_master_links(redis);
     let (link, blocker) = links.iter().find_map(|link| Some((link, scene.find_connection_blocker(link)?)))?;
     let (cause, fix, at) = match blocker {
@@ -139,7 +139,7 @@ fn find_unreachable_master_violation<'a>(scene: &Scene<'a>, redis: &'a Container
     Some(MasterUnreachable::finding(scene.workload(), "master", at, message).with_fix(Fix::display(&fix)))
 }
 
-fn build_master_in_other_namespace_violation(scene: &Scene, redis: &Container, place: Place) -> Violation {
+fn build_master_in_other_namespace_violation(scene: &Scene, redis: &Container, place: Place) -> Finding {
     let namespace = &scene.workload().object.namespace;
     let message = ViolationMessage::with_container_label(
         &redis.name,

@@ -1,12 +1,12 @@
 //! The rule that reports a service mesh proxy between Sentinels and the servers that they monitor.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, Scene, StartVariant};
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -57,7 +57,7 @@ rule! {
 }
 
 impl SceneRule for MeshBreaksSentinel {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Sentinel {
             return;

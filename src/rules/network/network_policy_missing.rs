@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -14,7 +15,6 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::Suggestion;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, TrafficDirection};
-use crate::rules::violation::Violation;
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -89,7 +89,7 @@ rule! {
 const CLIENT_CUT_OFF_RISK: &str = "a client that the policy leaves out is cut off";
 
 impl SceneRule for NetworkPolicyMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(policies) = scene.list_ingress_network_policies() else { return };
         if policies.is_empty() && is_protected_by_policy_outside_helm_release(scene) {

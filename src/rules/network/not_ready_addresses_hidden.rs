@@ -5,14 +5,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, is_headless};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{KnownChart, Topology};
 
 rule! {
@@ -91,7 +91,7 @@ const DNS_LOOKUP_COMMANDS: [&str; 3] = ["getent ", "nslookup ", "dig "];
 const NODE_LIST_VARIABLES: [&str; 2] = ["REDIS_NODES=", "VALKEY_NODES="];
 
 impl SceneRule for NotReadyAddressesHidden {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let has_peers = matches!(workload.topology, Topology::Sentinel | Topology::Cluster)
             && workload.replicas.value().is_some_and(|pods| *pods > 1);

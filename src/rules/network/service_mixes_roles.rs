@@ -6,13 +6,13 @@ use crate::kubernetes::{
     Kind, ObjectRef, Place, Pointer, array_at, iter_strings_at, json, service_selects_labels, text_at,
 };
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, MountedFile, Scene, StartVariant, is_headless};
-use crate::rules::violation::Violation;
 use crate::workload::{Config, Container, Role, Topology, Workload};
 
 rule! {
@@ -77,7 +77,7 @@ const READ_SERVICE_WORDS: [&str; 10] =
 const WRITE_SERVICE_WORDS: [&str; 6] = ["master", "primary", "leader", "write", "writer", "rw"];
 
 impl SceneRule for ServiceMixesRoles {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let has_roles = matches!(workload.topology, Topology::Replication | Topology::Sentinel)
             && scene.custom_resource_kind().is_none();

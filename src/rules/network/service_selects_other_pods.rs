@@ -3,14 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, is_headless};
-use crate::rules::violation::Violation;
 
 rule! {
     /// A Service for Redis also selects Pods that run no server
@@ -89,7 +89,7 @@ rule! {
 }
 
 impl SceneRule for ServiceSelectsOtherPods {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for service in scene.selecting_services() {
             let name = ObjectRef::of(service);
             if is_headless(service) && name.name == text_at(scene.object(), "/spec/serviceName") {

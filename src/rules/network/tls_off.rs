@@ -1,12 +1,12 @@
 //! The rule that reports a server or Sentinel without TLS.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A server or Sentinel has no TLS port
@@ -47,7 +47,7 @@ rule! {
 }
 
 impl SceneRule for TlsOff {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         // An operator's custom resource is skipped, because its model lacks the TLS settings.
         if scene.custom_resource_kind().is_some() {

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Auth, IpFamily, LocalOnlyReason, Port, Scene, is_headless};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role};
 
 rule! {
@@ -70,7 +70,7 @@ rule! {
 const IP_FAMILY_SUFFIX: &str = "/ipFamilies";
 
 impl SceneRule for UnreachableByClients {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for redis in scene.workload().redis_containers() {
             let finding = report_server_that_refuses_remote_clients(scene, redis)
                 .or_else(|| report_service_with_wrong_target_port(scene, redis));
@@ -81,7 +81,7 @@ impl SceneRule for UnreachableByClients {
     }
 }
 
-fn report_service_that_selects_no_pod(scene: &Scene) -> Option<Violation> {
+fn report_service_that_selects_no_pod(scene: &Scene) -> Option<Finding> {
     let stray = scene.find_service_without_endpoints()?;
     let place = Place::new(ObjectRef::of(stray.service), Pointer::new("/spec/selector"));
     let message = format!(
@@ -98,7 +98,7 @@ fn report_service_that_selects_no_pod(scene: &Scene) -> Option<Violation> {
     Some(finding.with_fix(Fix::display("select only labels that the Pod template has")))
 }
 
-fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Violation> {
+fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Finding> {
     let workload = scene.workload();
     let exporter = workload.containers.iter().find(|container| container.role == Role::Exporter)?;
     let port = scene.ports_and_auth(workload.servers().next()?).open_ports().next()?;
@@ -127,7 +127,7 @@ fn report_redis_service_port_that_targets_exporter(scene: &Scene) -> Option<Viol
     None
 }
 
-fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Option<Finding> {
     for service in scene.selecting_services() {
         let Some(family) = IpFamily::from_single_stack_service(service) else { continue };
         let Some(place) = scene.find_bind_excluding_ip_family(redis, family) else { continue };
@@ -155,7 +155,7 @@ fn report_bind_missing_service_ip_family(scene: &Scene, redis: &Container) -> Op
     None
 }
 
-fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_server_that_refuses_remote_clients(scene: &Scene, redis: &Container) -> Option<Finding> {
     let (reason, place) = scene.find_local_only_reason(redis)?;
     let (cause, fix) = match reason {
         LocalOnlyReason::Loopback => ("binds only loopback addresses", "write `bind * -::*`, and set a password"),
@@ -199,7 +199,7 @@ fn declares_container_port(scene: &Scene, container: &Container, port: u16) -> b
     array_at(scene.container_json(container), "/ports").iter().any(|entry| entry["containerPort"] == port)
 }
 
-fn report_service_with_wrong_target_port(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn report_service_with_wrong_target_port(scene: &Scene, redis: &Container) -> Option<Finding> {
     let workload = scene.workload();
     if scene.selecting_services().is_empty() || scene.custom_resource_kind().is_some() {
         return None;
@@ -274,7 +274,7 @@ fn is_port_name_declared_by_other_workload(scene: &Scene, port_name: &str) -> bo
 #[cfg(test)]
 mod tests {
     use super::UnreachableByClients;
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes, with_file, with_service};
 
     fn pod_with_sidecar(args: &str, other: &str) -> String {

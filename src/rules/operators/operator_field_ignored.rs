@@ -1,13 +1,13 @@
 //! The rule that reports a field of a custom resource which its operator ignores.
 
 use crate::operators::NoteKind;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 
 rule! {
     /// A field of an operator's resource has no effect
@@ -78,7 +78,7 @@ rule! {
 const TLS_SUBJECT: &str = "spec.TLS";
 
 impl SceneRule for OperatorFieldIgnored {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for finding in scene.violations_from_operator_notes(Self::INFO.id, Self::INFO.severity, NoteKind::Ignored) {
             if finding.subject == TLS_SUBJECT {
                 findings.push(finding.with_severity(Severity::High));

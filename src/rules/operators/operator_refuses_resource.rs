@@ -1,14 +1,14 @@
 //! The rule that reports a custom resource which the API server accepts but its operator can't reconcile.
 
 use crate::operators::NoteKind;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::{Described, SceneRule};
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 
 rule! {
     /// The operator makes no workloads of a resource, or rolls out no change
@@ -69,7 +69,7 @@ rule! {
 }
 
 impl SceneRule for OperatorRefusesResource {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         findings.extend(scene.violations_from_operator_notes(Self::INFO.id, Self::INFO.severity, NoteKind::Refused));
     }
 }

@@ -2,14 +2,14 @@
 
 use crate::kubernetes::{iter_strings_at, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{HostKind, Scene, StartupRole};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe};
 
 const CONNECTS_TO_OTHER_HOST: &str = "connects to another host";
@@ -72,7 +72,7 @@ rule! {
 }
 
 impl SceneRule for LivenessDependsOnOthers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for redis in workload.redis_containers() {
             let Some(liveness) = &redis.probes.liveness else { continue };

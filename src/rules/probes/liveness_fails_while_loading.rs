@@ -6,7 +6,8 @@ use super::probe_cannot_pass::probe_always_fails;
 use crate::redis::Redacted;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::{Harm, ProbeSymptom};
 use crate::rules::info::{FixSafety, Stage};
@@ -17,7 +18,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Probe};
 
 const STARTUP_PROBE_FIELD: &str = "startupProbe";
@@ -98,7 +98,7 @@ rule! {
 }
 
 impl SceneRule for LivenessFailsWhileLoading {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let liveness = server.probes.liveness.as_ref().filter(|probe| !probe.is_open);
@@ -108,7 +108,7 @@ impl SceneRule for LivenessFailsWhileLoading {
     }
 }
 
-fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Option<Violation> {
+fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Option<Finding> {
     let (context, workload) = (scene.context(), scene.workload());
     let startup =
         server.probes.startup.as_ref().filter(|_| !context.owned.contains(&server.name, STARTUP_PROBE_FIELD))?;
@@ -152,7 +152,7 @@ fn report_startup_failure_during_load(scene: &Scene, server: &Container) -> Opti
     Some(finding.with_gap_to_allowed_value(gap).with_fix(fix))
 }
 
-fn report_liveness_failure_during_load(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Violation> {
+fn report_liveness_failure_during_load(scene: &Scene, server: &Container, liveness: &Probe) -> Option<Finding> {
     let (bytes, speed) = (scene.max_data_set_bytes(server).unwrap_or(0), scene.estimate_load_and_save_speed(server));
     let load_seconds = speed.seconds_to_save_or_load(bytes);
     let has_aof = matches!(Scene::intended_persistence(server), Some(Persistence::Aof | Persistence::Both));

@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{Place, array_at, iter_strings_at, json, text_at};
 use crate::redis::{Applied, PasswordForm, is_password_placeholder};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{EnvValue, HostKind, Scene, StartVariant, runs_bitnami_probe_script};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe, Workload, is_known_server_or_sentinel_image};
 
 rule! {
@@ -95,7 +95,7 @@ enum ProbePassword {
 }
 
 impl SceneRule for PasswordMismatch {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         if scene.custom_resource_kind().is_none() && !scene.has_injection_annotation() {
             findings
                 .extend(scene.workload().redis_containers().filter_map(|redis| find_password_mismatch(scene, redis)));
@@ -103,7 +103,7 @@ impl SceneRule for PasswordMismatch {
     }
 }
 
-fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Violation> {
+fn find_password_mismatch(scene: &Scene, redis: &Container) -> Option<Finding> {
     let container = scene.container_json(redis);
     let (line, place) = find_effective_requirepass_line(redis, container)?;
     // For a start script, the model writes `${NAME}` in place of an unknown value. So `${NAME}` is literally the
@@ -302,7 +302,7 @@ fn build_password_violation(
     place: Place,
     fault: &PasswordFault,
     outcome: &str,
-) -> Violation {
+) -> Finding {
     let (cause, fix) = match fault {
         PasswordFault::NotExpandedInServer(name) => (
             format!("nothing expands the variable {name} here, so its name is the password"),

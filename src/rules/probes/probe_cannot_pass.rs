@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, json, json_member, text_at};
 use crate::redis::PasswordForm;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -18,7 +19,6 @@ use crate::rules::scene::{
     runs_bitnami_probe_script,
 };
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::shell::ClientFailure;
 use crate::workload::{Container, Probe, Role, Topology, Workload};
 
@@ -135,7 +135,7 @@ struct FailingProbe<'a> {
 const LOGIN_SUBJECT_SUFFIX: &str = "/login";
 
 impl SceneRule for ProbeCannotPass {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let without_optional_secrets = OnceCell::new();
         for redis in workload.redis_containers() {

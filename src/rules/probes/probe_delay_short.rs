@@ -6,14 +6,14 @@ use serde::Deserialize;
 use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::{Harm, ProbeSymptom};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Workload;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -79,7 +79,7 @@ rule! {
 }
 
 impl ModelRule for ProbeDelayShort {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let minimum = i64::from(self.minimum);
         for redis in workload.redis_containers() {
             let Some(probe) = &redis.probes.liveness else { continue };

@@ -3,7 +3,8 @@
 use crate::kubernetes::array_at;
 use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -11,7 +12,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Fact, Role};
 
 rule! {
@@ -63,7 +63,7 @@ const SERVER_PORT: u16 = 6379;
 const SENTINEL_PORT: u16 = 26379;
 
 impl SceneRule for ProbeMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if scene.custom_resource_kind().is_some() {
             return;

@@ -8,7 +8,8 @@ use crate::kubernetes::Pointer;
 use crate::rules::applicability::Applicability;
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::{Harm, ProbeSymptom};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
@@ -17,7 +18,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -98,7 +98,7 @@ rule! {
 }
 
 impl ModelRule for ProbeTimeoutShort {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let minimum = i64::from(self.minimum);
         for redis in workload.redis_containers() {
             for (kind, probe) in redis.probes.declared().filter(|(_, probe)| !probe.is_open) {

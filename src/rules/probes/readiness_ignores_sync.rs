@@ -2,7 +2,8 @@
 
 use crate::kubernetes::{json, text_at};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_probe_script};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Fact, Topology, parse_tag_version_numbers};
 
 /// The shortest `minReadySeconds` that is taken to give a replica time to sync before a rollout continues.
@@ -75,7 +75,7 @@ const CHECK_MASTER_LINK_ADVICE: &str =
     "make the readinessProbe check for `role:master` or `master_link_status:up` in `redis-cli info replication`";
 
 impl SceneRule for ReadinessIgnoresSync {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let rolls_by_itself = scene.custom_resource_kind().is_none()
             && text_at(scene.object(), "/spec/updateStrategy/type") != "OnDelete";

@@ -1,7 +1,8 @@
 //! The rule that reports a termination grace period which ends before the server has shut down.
 
 use crate::kubernetes::json_member;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::{disk, size};
@@ -10,7 +11,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Persistence};
 
 const GRACE_PERIOD_FIELD: &str = "terminationGracePeriodSeconds";
@@ -61,7 +61,7 @@ rule! {
 }
 
 impl SceneRule for TerminationGraceShort {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let written = json_member(scene.pod_spec(), GRACE_PERIOD_FIELD).filter(|seconds| !seconds.is_null());
         let Some(grace) = written.map_or(Some(disk::DEFAULT_GRACE_SECONDS), serde_json::Value::as_u64) else { return };

@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Lookup, Place, Pointer};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::{ChartRelease, HELM_VALUES, UndefinedVariable};
 
 rule! {
@@ -71,7 +71,7 @@ rule! {
 const RISK: &str = "a password that was empty then takes effect";
 
 impl SceneRule for FluxVariableUndefined {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let mut names = Vec::new();
         let mut first_place = None;

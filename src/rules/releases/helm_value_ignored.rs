@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Pointer, Quantity, array_at, json, scalar_to_string, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
-use crate::rules::violation::Violation;
 use crate::workload::{
     Container, Fact, HELM_VALUES, IntendedEffect, MisplacedValue, Topology, UserReleaseValues,
     find_name_of_matching_bitnami_resources_preset,
@@ -76,7 +76,7 @@ rule! {
 const RISK: &str = "a value that takes effect can change the password or the claim, as `check --before` shows";
 
 impl SceneRule for HelmValueIgnored {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let Some(values) = scene.rendering_facts().and_then(|facts| facts.values.as_ref()) else { return };

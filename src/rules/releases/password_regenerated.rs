@@ -3,13 +3,13 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, array_at, json, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
-use crate::rules::violation::Violation;
 use crate::workload::RandomSecretKey;
 
 rule! {
@@ -71,7 +71,7 @@ rule! {
 const RISK: &str = "another password than the present one cuts the clients off";
 
 impl SceneRule for PasswordRegenerated {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let (Some(server), Some(facts)) = (workload.servers().next(), scene.rendering_facts()) else { return };
         if facts.random_keys.is_empty() || scene.ports_and_auth(server).password == Tristate::No {

@@ -4,7 +4,7 @@ use super::lists::Scene;
 use crate::rules::applicability::Applicability;
 use crate::rules::context::{Context, Lifecycle};
 use crate::rules::directive::DirectiveValue;
-use crate::rules::finding::Fix;
+use crate::rules::fix::Fix;
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::workload::Container;
 

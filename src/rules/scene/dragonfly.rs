@@ -7,7 +7,7 @@ use super::answers::Tristate;
 use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
 use crate::operators::format_field_path;
-use crate::rules::finding::Fix;
+use crate::rules::fix::Fix;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::step::AdviceStep;
 use crate::workload::{Container, DragonflyFlags, Fact, split_repository_and_tag};

@@ -10,7 +10,7 @@ use crate::rules::context::{Context, Lifecycle};
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
 use crate::rules::door::Door;
-use crate::rules::finding::Fix;
+use crate::rules::fix::Fix;
 use crate::rules::maxmemory::disk::max_data_copies_on_disk;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;

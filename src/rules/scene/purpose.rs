@@ -14,7 +14,7 @@ use crate::purpose::{
 use crate::rules::cost::MAXMEMORY_POLICY;
 use crate::rules::door::Door;
 use crate::rules::existing_data::has_no_maxmemory;
-use crate::rules::finding::Fix;
+use crate::rules::fix::Fix;
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";

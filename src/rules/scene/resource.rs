@@ -3,8 +3,8 @@
 use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
-use crate::rules::finding::{Fix, Identity, Severity};
-use crate::rules::violation::Violation;
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Identity, Severity};
 
 impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.
@@ -63,14 +63,14 @@ impl Scene<'_> {
         rule: &'static str,
         severity: Severity,
         kind: NoteKind,
-    ) -> Vec<Violation> {
+    ) -> Vec<Finding> {
         let Some(component) = self.component else { return Vec::new() };
         let mut findings = Vec::new();
         for note in component.notes.iter().filter(|note| note.kind == kind) {
             let resource = &component.resource;
             let identity = Identity { rule: rule.into(), workload: resource.clone(), subject: note.subject.clone() };
             let at = Place::new(resource.clone(), note.at.clone());
-            let finding = Violation::new(identity, severity, at, note.message.clone());
+            let finding = Finding::new(identity, severity, at, note.message.clone());
             findings.push(finding.with_fix(Fix::display(&note.advice)));
         }
         findings

@@ -2,7 +2,8 @@
 
 use crate::redis::is_official_image;
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::lines;
@@ -12,7 +13,6 @@ use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, EnvValue, Port, Scene, StartVariant, Tristate};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Container, Topology};
 
 rule! {
@@ -86,7 +86,7 @@ rule! {
 }
 
 impl SceneRule for AuthMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let auth = scene.ports_and_auth(server);
@@ -120,7 +120,7 @@ impl SceneRule for AuthMissing {
     }
 }
 
-fn add_password_rollout_risks(scene: &Scene, mut finding: Violation, has_sentinels: bool) -> Violation {
+fn add_password_rollout_risks(scene: &Scene, mut finding: Finding, has_sentinels: bool) -> Finding {
     const PLANNED_STOP: &str = "a password needs a planned stop";
     let (context, clients) = (scene.context(), format_clients_need_password(scene));
     if !has_sentinels {
@@ -132,7 +132,7 @@ fn add_password_rollout_risks(scene: &Scene, mut finding: Violation, has_sentine
              (`plimsoll explain auth-missing` has the steps), and {clients}"
         ));
     }
-    // The webhook's warning omits the risk that `Violation::with_risk_of_advice` sets, so the planned stop is added as a remark.
+    // The webhook's warning omits the risk that `Finding::with_risk_of_advice` sets, so the planned stop is added as a remark.
     if context.old.is_some() {
         finding.remarks.push(ViolationRemark::Risk(PLANNED_STOP.to_owned()));
     }

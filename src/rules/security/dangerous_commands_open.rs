@@ -1,7 +1,8 @@
 //! The rule `dangerous-commands-open`: commands and settings that Redis 7 disables by default are open to every client.
 
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -9,7 +10,6 @@ use crate::rules::remedy::Suggestion;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::StartVariant;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Workload;
 
 rule! {
@@ -58,7 +58,7 @@ const DANGEROUS_DIRECTIVES: [(&str, &str); 3] = [
 ];
 
 impl ModelRule for DangerousCommandsOpen {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let (mut names, mut harms, mut place) = (Vec::new(), Vec::new(), None);
             let mut steps = Vec::new();

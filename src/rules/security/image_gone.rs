@@ -3,14 +3,14 @@
 use crate::kubernetes::{array_at, text_at};
 use crate::redis::{DATED_FACTS, GoneFolder, has_placeholder};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::split_repository_and_tag;
 
 rule! {
@@ -59,9 +59,9 @@ const DOCKER_HUB_PREFIXES: [&str; 4] =
     ["docker.io/", "index.docker.io/", "registry-1.docker.io/", "registry.hub.docker.com/"];
 
 impl SceneRule for ImageGone {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
-        let mut finding: Option<Violation> = None;
+        let mut finding: Option<Finding> = None;
         for field in ["containers", "initContainers"] {
             for (index, container) in array_at(scene.pod_spec(), &format!("/{field}")).iter().enumerate() {
                 let image = text_at(container, "/image");

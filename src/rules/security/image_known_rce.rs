@@ -5,13 +5,13 @@ use crate::kubernetes::array_at;
 use crate::redis::{
     DATED_FACTS, Product, TagVersion, parse_image_version_if_publisher_is_known, parse_official_image_version,
 };
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Topology, split_repository_and_tag};
 
 rule! {
@@ -85,7 +85,7 @@ struct ImageVulnerabilities {
 }
 
 impl SceneRule for ImageKnownRce {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some(exposure) = find_image_vulnerabilities(&server.image, workload.topology) else { continue };
@@ -214,7 +214,7 @@ fn has_password_and_restricted_ingress(scene: &Scene, server: &Container) -> boo
 #[cfg(test)]
 mod tests {
     use super::{DATED_FACTS, ImageKnownRce, Product};
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::rule::Described;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 

@@ -2,12 +2,12 @@
 
 use crate::redis::{DATED_FACTS, has_placeholder};
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Workload, split_repository_and_tag};
 
 rule! {
@@ -50,7 +50,7 @@ rule! {
 }
 
 impl ModelRule for ImageTagMutable {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let mut reported = Vec::new();
         for redis in workload.redis_containers() {
             let image = redis.image.as_str();

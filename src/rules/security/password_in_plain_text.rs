@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, json, text_at};
 use crate::redis::{Applied, Origin, PasswordForm, directive_name, is_password_placeholder, split_line};
-use crate::rules::finding::{ALSO_HERE, Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{ALSO_HERE, Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::NEW_PASSWORD_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{EnvValue, MountedFile, Scene, StartVariant};
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Role};
 
 rule! {
@@ -68,7 +68,7 @@ const MAX_LINE_BYTES: usize = 1024;
 const ASSUMED_PASSWORD: &str = "password";
 
 impl SceneRule for PasswordInPlainText {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let mut places = Vec::new();
         // An operator writes the password into its own ConfigMap, which the user can't prevent. The exception is

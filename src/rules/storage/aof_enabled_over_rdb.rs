@@ -4,14 +4,14 @@ use crate::kubernetes::{Place, Pointer};
 use crate::rules::before::ChangeHarm;
 use crate::rules::consent::{AOF_RULE, advise_annotation};
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::lines::{build_aof_snippets, format_aof_confirmation};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{AOF_WRITTEN, AofSwitch, Scene, StartVariant, StartupRole};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 const TURN_ON: &str =
@@ -110,14 +110,14 @@ rule! {
 }
 
 impl SceneRule for AofEnabledOverRdb {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for server in scene.workload().servers() {
             findings.extend(check_server(scene, server));
         }
     }
 }
 
-fn check_server(scene: &Scene, server: &Container) -> Option<Violation> {
+fn check_server(scene: &Scene, server: &Container) -> Option<Finding> {
     let (workload, old_server) = (scene.workload(), scene.find_server_before_update(server)?);
     if !ignores_snapshot(scene, old_server, server) {
         return None;
@@ -172,7 +172,7 @@ fn is_snapshot_proven(scene: &Scene, old_server: &Container) -> bool {
     server.is_some_and(|server| read_persistence_mode(server).is_some() && has_persistent_data_volume(server))
 }
 
-fn add_steps(finding: Violation, scene: &Scene, old_server: &Container, switch: &AofSwitch) -> Violation {
+fn add_steps(finding: Finding, scene: &Scene, old_server: &Container, switch: &AofSwitch) -> Finding {
     let is_in_files = scene.context().door == Door::Files;
     let version = if is_in_files { None } else { Some(switch.version()) };
     let annotate = format_aof_confirmation(scene.written_object_name(), switch, version);

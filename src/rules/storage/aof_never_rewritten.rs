@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ClientFacts, Kind, NamedClient, array_at, json, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Persistence, VolumeSource};
 
 rule! {
@@ -68,7 +68,7 @@ rule! {
 const DIRECTIVE: &str = "auto-aof-rewrite-percentage";
 
 impl SceneRule for AofNeverRewritten {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| writes_aof_to_claim(server)) {
             let Some(Fact::Set(setting)) = server.config.as_ref().map(|config| config.directive(DIRECTIVE)) else {

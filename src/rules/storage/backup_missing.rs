@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{ClientRole, Kind, NamedClient, array_at, guess_client_role, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::{Container, Persistence, Topology, VolumeSource};
 
 rule! {
@@ -95,7 +95,7 @@ rule! {
 }
 
 impl SceneRule for BackupMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some((server, claim_prefix)) =
             workload.servers().find_map(|server| Some((server, find_data_claim_name_prefix(scene, server)?)))

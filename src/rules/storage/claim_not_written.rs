@@ -1,13 +1,13 @@
 //! Reports a server whose data directory is on a claim although its persistence is turned off.
 
 use crate::purpose::Purpose;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// The server has a claim, and saves nothing to it
@@ -60,7 +60,7 @@ rule! {
 }
 
 impl SceneRule for ClaimNotWritten {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let is_waived =
             scene.purpose().is_some_and(|purpose| purpose.value == Purpose::Cache || purpose.is_declared_queue());

@@ -1,14 +1,14 @@
 //! Reports a server that writes snapshots or an append-only file to a memory-backed emptyDir.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 rule! {
@@ -61,7 +61,7 @@ rule! {
 const RISK: &str = "the new volume starts empty (docs/moving-data.md)";
 
 impl ModelRule for DataOnMemoryVolume {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let Some(storage) = server.storage.as_ref().filter(|storage| storage.is_in_memory()) else { continue };
@@ -85,7 +85,7 @@ impl ModelRule for DataOnMemoryVolume {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, _finding: &Violation) -> Option<Fix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, _finding: &Finding) -> Option<Fix> {
         Some(scene.advise_keeping_data_or_not_saving(server, scene.suggest_durable_storage(server)))
     }
 }

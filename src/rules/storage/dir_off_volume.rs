@@ -1,13 +1,13 @@
 //! Reports a server that mounts a claim but has its data directory outside every mounted volume.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, Workload};
 
 rule! {
@@ -80,7 +80,7 @@ rule! {
 }
 
 impl ModelRule for DirOffVolume {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let (Some(storage), Some(persistence)) = (&server.storage, persistence) else { continue };
@@ -102,7 +102,7 @@ impl ModelRule for DirOffVolume {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<Fix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Finding) -> Option<Fix> {
         Some(scene.advise_keeping_data_or_not_saving(
             server,
             scene.suggest_mount_as_data_directory(server, &finding.at.at)?.into(),

@@ -1,12 +1,12 @@
 //! Reports a master without persistence: it restarts empty, and its replicas then copy the empty data set.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, DENY, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// A master without persistence empties its replicas when it restarts
@@ -70,7 +70,7 @@ rule! {
 }
 
 impl SceneRule for EmptyMasterWipesReplicas {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().find(|server| has_persistence_disabled(server)) else { return };
         if !scene.has_replicas_now_or_after_failover() {

@@ -2,13 +2,13 @@
 
 use crate::purpose::KnownPurpose;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// The server writes neither snapshots nor an append-only file
@@ -58,7 +58,7 @@ rule! {
 }
 
 impl SceneRule for PersistenceOff {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers().filter(|server| has_persistence_disabled(server)) {
             let is_replica = matches!(scene.find_startup_role(), Some(StartupRole::Replica(_)));

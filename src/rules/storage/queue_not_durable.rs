@@ -1,12 +1,12 @@
 //! Reports a server that is used as a job queue and loses jobs at a restart.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Persistence;
 
 rule! {
@@ -66,7 +66,7 @@ rule! {
 }
 
 impl SceneRule for QueueNotDurable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let Some(purpose) = &scene.find_purpose_requiring_durability() else { return };
         let workload = scene.workload();
 

@@ -3,7 +3,8 @@
 use crate::rules::context::Context;
 use crate::rules::directive::has_data_directory_on_no_volume;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
@@ -12,7 +13,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Obstacle, Persistence, Workload};
 
 rule! {
@@ -91,7 +91,7 @@ rule! {
 const RISK: &str = "a restart loses any keys that it could not save";
 
 impl ModelRule for SaveCannotWrite {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let writes_sync_file = workload.may_start_as_or_become_replica(server) && writes_full_sync_to_disk(server);
             let Some(what_follows) =
@@ -140,7 +140,7 @@ impl ModelRule for SaveCannotWrite {
         }
     }
 
-    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Violation) -> Option<Fix> {
+    fn refine_fix_with_scene(scene: &Scene, server: &Container, finding: &Finding) -> Option<Fix> {
         let keep_data_advice = match server.storage.as_ref()?.obstacle? {
             Obstacle::ReadOnlyRoot if has_data_directory_on_no_volume(server) && !has_persistence_disabled(server) => {
                 scene.suggest_durable_storage(server)

@@ -6,14 +6,14 @@ use crate::redis::{EMPTY_WORD, Server};
 use crate::rules::applicability::Applicability;
 use crate::rules::cost::FixSideEffect;
 use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
 use crate::rules::registry::rule;
 use crate::rules::remark::ViolationRemark;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 
 rule! {
@@ -73,7 +73,7 @@ rule! {
 }
 
 impl SceneRule for SnapshotNotKept {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload
             .servers()

@@ -6,14 +6,14 @@ use serde::Deserialize;
 use crate::kubernetes::{Pointer, string_in_map};
 use crate::operators::OperatorFeature;
 use crate::purpose::KnownPurpose;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
 
 /// The parameters.
@@ -111,7 +111,7 @@ rule! {
 }
 
 impl SceneRule for StorageEphemeral {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         // The label `helm.sh/chart` proves nothing on an operator's workload, since operators copy it from their own
         // chart.
         let has_chart_label = string_in_map(scene.object(), "/metadata/labels", "helm.sh/chart").is_some();
@@ -136,7 +136,7 @@ impl SceneRule for StorageEphemeral {
 impl StorageEphemeral {
     fn report_servers_on_ephemeral_storage(
         &self,
-        findings: &mut Vec<Violation>,
+        findings: &mut Vec<Finding>,
         workload: &Workload,
         is_from_helm_chart: bool,
     ) {
@@ -217,7 +217,7 @@ fn find_ephemeral_storage(storage: &Storage) -> Option<EphemeralStorage<'_>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::storage::storage_ephemeral::StorageEphemeral;
     use crate::rules::testing::{Fixture, finds, passes, shows};
 

@@ -8,13 +8,13 @@ use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Kind, json, string_in_map, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::violation::Violation;
 use crate::workload::Persistence;
 
 /// The parameters, as a `RedisPolicy` writes them.
@@ -94,7 +94,7 @@ rule! {
 }
 
 impl SceneRule for VolumeNotSsd {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let Some((volume, claim)) = server.storage.as_ref().and_then(|storage| storage.claimed()) else { continue };

@@ -5,7 +5,8 @@ use crate::kubernetes::{Place, Quantity};
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
 use crate::rules::context::Context;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::disk::max_data_copies_on_disk;
@@ -15,7 +16,6 @@ use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 rule! {
@@ -100,7 +100,7 @@ rule! {
 }
 
 impl ModelRule for VolumeTooSmall {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         for server in workload.servers() {
             let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
             let Some(persistence) = persistence.filter(|persistence| **persistence != Persistence::None) else {

@@ -2,13 +2,13 @@
 
 use crate::operators::OperatorFeature;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, NodesConfFile, Scene, ScriptText, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Container;
 
 rule! {
@@ -88,7 +88,7 @@ const NODES_FILE_LOST_MESSAGE: &str =
 const RISK: &str = "a node that restarts without its nodes.conf has to join the Cluster again";
 
 impl SceneRule for ClusterLosesPeers {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if scene.is_operator_feature_off(OperatorFeature::NodesFileClaim)
             && let Some(server) = workload.servers().next()

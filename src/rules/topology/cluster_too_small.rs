@@ -2,7 +2,8 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::door::Door;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -65,7 +65,7 @@ rule! {
 const MIN_MASTERS: u64 = 3;
 
 impl SceneRule for ClusterTooSmall {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Cluster {
             return;

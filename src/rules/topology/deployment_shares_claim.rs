@@ -2,7 +2,8 @@
 
 use crate::kubernetes::{Place, Pointer};
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
@@ -10,7 +11,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
 use crate::rules::topology::servers_share_claim::find_data_claim_shared_by_all_pods;
-use crate::rules::violation::Violation;
 use crate::workload::{Persistence, Strategy, VolumeSource, Workload};
 
 rule! {
@@ -90,7 +90,7 @@ rule! {
 }
 
 impl ModelRule for DeploymentSharesClaim {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(Strategy::Rolling { surges }) = workload.strategy else { return };
         let claimed = workload.servers().filter_map(|server| Some((server, server.storage.as_ref()?.claimed()?)));
         // Only a named claim is shared between the old and the new Pod. An ephemeral claim belongs to one Pod, even if
@@ -124,7 +124,7 @@ impl ModelRule for DeploymentSharesClaim {
     }
 }
 
-fn check_host_path_shared_during_rollout(workload: &Workload, has_max_surge: bool) -> Option<Violation> {
+fn check_host_path_shared_during_rollout(workload: &Workload, has_max_surge: bool) -> Option<Finding> {
     let volume = workload.servers().find_map(|server| {
         let volume = server.storage.as_ref()?.volume.value()?;
         let saves = server.config.as_ref()?.persistence.value() != Some(&Persistence::None);
@@ -154,7 +154,7 @@ fn suggest_recreate_strategy(workload: &Workload) -> AdviceOption {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes, shows};
     use crate::rules::topology::deployment_shares_claim::DeploymentSharesClaim;
 

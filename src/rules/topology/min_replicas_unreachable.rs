@@ -2,7 +2,8 @@
 
 use crate::kubernetes::Place;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::gap::fraction_of;
 use crate::rules::info::{Doors, FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Fact, Topology};
 
 rule! {
@@ -67,7 +67,7 @@ const DIRECTIVE: &str = "min-replicas-to-write";
 const MIN_CLUSTER_MASTERS: u64 = 3;
 
 impl SceneRule for MinReplicasUnreachable {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some((server, (min_replicas, at))) =
             workload.servers().find_map(|server| Some((server, read_min_replicas_to_write(server)?)))
@@ -152,7 +152,7 @@ fn count_replicas_of_master(scene: &Scene, min_replicas: u64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::MinReplicasUnreachable;
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::replication_fixtures::{
         repeat_as_old_and_new_object, replica_workload_yaml, server_container_yaml, service_yaml, stateful_set_yaml,
         three_servers_with_sentinels_yaml,

@@ -1,13 +1,13 @@
 //! Reports a master without automatic failover by Sentinel or Redis Cluster.
 
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{OFF, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
-use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -59,7 +59,7 @@ rule! {
 const MIN_CLUSTER_NODES: u64 = 3;
 
 impl SceneRule for NoFailover {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         let (message, fix) = match workload.topology {

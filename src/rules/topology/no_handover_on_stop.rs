@@ -2,7 +2,8 @@
 
 use crate::kubernetes::json;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -10,7 +11,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Topology};
 
 rule! {
@@ -109,7 +109,7 @@ const FAILOVER_SECONDS: u64 = 5;
 const DEFAULT_GRACE_SECONDS: u64 = 30;
 
 impl SceneRule for NoHandoverOnStop {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(server) = workload.servers().next() else { return };
         if workload.topology != Topology::Sentinel

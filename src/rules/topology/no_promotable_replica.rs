@@ -2,7 +2,8 @@
 
 use crate::kubernetes::Place;
 use crate::rules::fault::OutageCause;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -10,7 +11,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, StartupRole};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{Topology, Workload};
 
 rule! {
@@ -79,7 +79,7 @@ rule! {
 const DIRECTIVE: &str = "replica-priority";
 
 impl SceneRule for NoPromotableReplica {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology != Topology::Sentinel {
             return;

@@ -1,7 +1,8 @@
 //! Reports a StatefulSet with `OrderedReady` whose first Pod can become ready only after the later Pods have started.
 
 use crate::kubernetes::{Pointer, text_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{Profiles, WARN};
@@ -9,7 +10,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, MountedFile, Scene, runs_bitnami_probe_script};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {
@@ -65,7 +65,7 @@ rule! {
 const MIN_PODS_FOR_QUORUM: u64 = 3;
 
 impl SceneRule for OrderedStartDeadlocks {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let policy = text_at(scene.object(), "/spec/podManagementPolicy");
         let is_ordered = workload.object.kind == "StatefulSet" && matches!(policy, "" | "OrderedReady");

@@ -1,14 +1,14 @@
 //! Reports a StatefulSet whose Pods start in parallel, so that each may find no master and become one itself.
 
 use crate::kubernetes::{Pointer, text_at};
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 
 rule! {
     /// Pods that elect their master by script start in parallel
@@ -68,7 +68,7 @@ rule! {
 const ORDINAL_CHECK_MARKERS: [&str; 5] = ["##*-", "*-0", "s/.*-//", "ordinal", "pod_index"];
 
 impl SceneRule for ParallelStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let is_parallel = text_at(scene.object(), "/spec/podManagementPolicy") == "Parallel";
         let Some(pods) = workload.replicas.value().filter(|pods| is_parallel && **pods > 1) else { return };

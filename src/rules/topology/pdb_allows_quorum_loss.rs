@@ -1,14 +1,14 @@
 //! Reports a PodDisruptionBudget that allows more simultaneous evictions than the Redis topology can survive.
 
 use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{RequiredHelmValue, Sentinels, Topology, Workload};
 
 rule! {
@@ -72,7 +72,7 @@ rule! {
 }
 
 impl SceneRule for PdbAllowsQuorumLoss {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.topology == Topology::Standalone || workload.replicas.value().is_none_or(|replicas| *replicas < 2) {
             return;

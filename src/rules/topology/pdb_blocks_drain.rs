@@ -1,13 +1,13 @@
 //! Reports a PodDisruptionBudget that never allows an eviction, and so blocks node drains.
 
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DisruptionBudget, Scene};
-use crate::rules::violation::Violation;
 
 rule! {
     /// A PodDisruptionBudget never allows an eviction
@@ -67,7 +67,7 @@ rule! {
 }
 
 impl SceneRule for PdbBlocksDrain {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if workload.replicas.value() == Some(&0) {
             return;

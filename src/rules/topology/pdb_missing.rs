@@ -3,13 +3,13 @@
 use crate::kubernetes::Pointer;
 use crate::operators::OperatorFeature;
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::Workload;
 
 rule! {
@@ -78,7 +78,7 @@ rule! {
 }
 
 impl ModelRule for PdbMissing {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(replicas) = workload.replicas.value().filter(|replicas| **replicas > 1) else { return };
         if !workload.disruption_budgets.is_unset() {
             return; // A budget covers the Pods, or the budgets are unknown and the engine reports the missing input.

@@ -2,7 +2,8 @@
 
 use super::too_few_sentinels::TooFewSentinels;
 use crate::rules::context::Context;
-use crate::rules::finding::Severity;
+use crate::rules::finding::Finding;
+use crate::rules::fix::Severity;
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::input::RequiredRuleInput;
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
@@ -12,7 +13,6 @@ use crate::rules::rule::ModelRule;
 use crate::rules::same_cause::SameCause;
 use crate::rules::sentinel_set::likely_has_sentinels_elsewhere;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{FactName, Setting, Workload};
 
 rule! {
@@ -97,11 +97,11 @@ rule! {
 }
 
 impl ModelRule for QuorumNotMajority {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(sentinels) = workload.sentinels.as_ref().filter(|sentinels| sentinels.quorum.is_known()) else {
             return;
         };
-        let mut worst: Option<Violation> = None;
+        let mut worst: Option<Finding> = None;
         for master in &sentinels.masters {
             let Some(count) = sentinels.known_for(master).filter(|count| *count > 0) else { continue };
             let finding = check_quorum_against_sentinel_count(context, workload, &master.quorum, count);
@@ -113,7 +113,7 @@ impl ModelRule for QuorumNotMajority {
     }
 }
 
-fn violation_severity(finding: &Violation) -> Severity {
+fn violation_severity(finding: &Finding) -> Severity {
     finding.severity
 }
 
@@ -123,7 +123,7 @@ fn check_quorum_against_sentinel_count(
     workload: &Workload,
     quorum: &Setting<u64>,
     sentinel_count: u64,
-) -> Option<Violation> {
+) -> Option<Finding> {
     let value = quorum.value;
     let majority = sentinel_count / 2 + 1;
     let counts_on_others =
@@ -165,7 +165,7 @@ fn suggest_majority_quorum(workload: &Workload, quorum: &Setting<u64>, sentinel_
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes};
     use crate::rules::topology::quorum_not_majority::QuorumNotMajority;
     use crate::rules::topology::too_few_sentinels::TooFewSentinels;

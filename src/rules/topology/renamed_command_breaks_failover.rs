@@ -2,13 +2,13 @@
 
 use crate::kubernetes::Place;
 use crate::redis::has_placeholder;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, Topology};
 
 rule! {
@@ -87,7 +87,7 @@ struct RenamedCommand<'a> {
 }
 
 impl SceneRule for RenamedCommandBreaksFailover {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         for server in workload.servers() {
             let mut renamed = list_renamed_failover_commands(server);

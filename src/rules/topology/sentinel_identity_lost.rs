@@ -1,13 +1,13 @@
 //! Reports Sentinels that get a new id and address with each new Pod, so that the other Sentinels count them twice.
 
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::lines;
 use crate::rules::profile::{AUDIT, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartVariant};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Container, Role, split_repository_and_tag};
 
 rule! {
@@ -65,7 +65,7 @@ rule! {
 }
 
 impl SceneRule for SentinelIdentityLost {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         if scene.custom_resource_kind().is_some() || workload.replicas.value() == Some(&0) {
             return;

@@ -3,14 +3,14 @@
 use std::net::Ipv4Addr;
 
 use crate::kubernetes::{Kind, json};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{Doors, FixSafety};
 use crate::rules::profile::{Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::WRONG_MASTER_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, ScriptText, is_headless};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -69,7 +69,7 @@ rule! {
 const DNS_LOOKUP_COMMANDS: [&str; 3] = ["getent ", "nslookup ", "dig "];
 
 impl SceneRule for SentinelMonitorsPodIp {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(sentinel) = workload.containers.iter().find(|container| container.role == Role::Sentinel) else {
             return;

@@ -1,14 +1,14 @@
 //! Reports Sentinels that monitor a Service which balances connections over several Pods.
 
 use crate::kubernetes::text_at;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::remark::WRONG_MASTER_RISK;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, count_pods, is_headless};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::Role;
 
 rule! {
@@ -93,7 +93,7 @@ rule! {
 }
 
 impl SceneRule for SentinelMonitorsService {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(sentinels) = &workload.sentinels else { return };
         if scene.custom_resource_kind().is_some() {

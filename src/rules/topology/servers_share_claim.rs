@@ -1,12 +1,12 @@
 //! Reports several servers that write their data files into the same folder of one volume.
 
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{Config, Container, Persistence, Volume, VolumeSource, Workload};
 
 /// The Redis directives that set the names of the RDB file, the AOF file and the AOF folder.
@@ -84,7 +84,7 @@ rule! {
 const STARTS_EMPTY: &str = "a new claim or folder starts empty (docs/moving-data.md)";
 
 impl ModelRule for ServersShareClaim {
-    fn check(&self, _: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, _: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let servers: Vec<&Container> = workload.servers().collect();
         for (index, server) in servers.iter().enumerate() {
             let mut earlier = servers.iter().take(index);

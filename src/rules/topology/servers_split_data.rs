@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, text_at};
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -11,7 +12,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, is_headless};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::Topology;
 
 rule! {
@@ -75,7 +75,7 @@ rule! {
 const REPLICATION_COMMANDS: [&str; 3] = ["replicaof", "slaveof", "sentinel monitor"];
 
 impl SceneRule for ServersSplitData {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let Some(pods) = workload.replicas.value().filter(|pods| **pods > 1) else { return };
         let Some(server) = workload.servers().next() else { return };

@@ -5,7 +5,8 @@ use serde_json::Value;
 use crate::kubernetes::{array_at, text_at};
 use crate::operators::OperatorFeature;
 use crate::rules::chart_fix::ChartTopic;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::harm::Harm;
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{AUDIT, Profiles, WARN};
@@ -13,7 +14,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
-use crate::rules::violation::Violation;
 
 const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
 const REQUIRED: &str = "/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution";
@@ -75,7 +75,7 @@ rule! {
 }
 
 impl SceneRule for SpreadMissing {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let (workload, pod_spec) = (scene.workload(), scene.pod_spec());
         let Some(&pods) = workload.replicas.value() else { return };
         if scene.custom_resource_kind().is_some() && scene.resource_field_for_pod_field("spec/affinity").is_none() {

@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::rules::context::Context;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage, Strongest};
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::ModelRule;
 use crate::rules::sentinel_set::{MIN_SENTINELS, likely_has_sentinels_elsewhere};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{Role, Workload};
 
 rule! {
@@ -79,7 +79,7 @@ rule! {
 }
 
 impl ModelRule for TooFewSentinels {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(sentinels) = &workload.sentinels else { return };
         let Some(count) = sentinels.known().filter(|count| (1..MIN_SENTINELS).contains(count)) else { return };
         let Some(own_count) =

@@ -4,7 +4,8 @@ mod exits;
 
 use self::exits::find_startup_errors;
 use crate::kubernetes::Place;
-use crate::rules::finding::Severity;
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::Severity;
 use crate::rules::gap::fraction_of;
 use crate::rules::harm::Harm;
 use crate::rules::info::FixSafety;
@@ -14,7 +15,6 @@ use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene, Tristate};
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::{Violation, ViolationMessage};
 
 rule! {
     /// Dragonfly exits at its start
@@ -92,7 +92,7 @@ const FIRST_RELEASE_REFUSING_DFLY_PASSWORD: (u16, u16) = (1, 14);
 const REDIS_OPTIONS: [&str; 6] = ["appendfsync", "appendonly", "databases", "loglevel", "maxmemory_policy", "save"];
 
 impl SceneRule for DragonflyCannotStart {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for server in scene.list_dragonfly_servers() {
             findings.extend(check_maxmemory_suffices_for_threads(scene, &server));
             findings.extend(check_malformed_or_redis_only_flags(scene, &server));
@@ -102,7 +102,7 @@ impl SceneRule for DragonflyCannotStart {
     }
 }
 
-fn report_startup_errors(findings: &mut Vec<Violation>, scene: &Scene, server: &DragonflyServer) {
+fn report_startup_errors(findings: &mut Vec<Finding>, scene: &Scene, server: &DragonflyServer) {
     let (severity, releases) =
         if server.is_known_release() { (Severity::High, "") } else { (Severity::Medium, " up to v1.40") };
     for exit in find_startup_errors(scene, server) {
@@ -115,7 +115,7 @@ fn report_startup_errors(findings: &mut Vec<Violation>, scene: &Scene, server: &
     }
 }
 
-fn build_startup_finding(scene: &Scene, server: &DragonflyServer, topic: &str, at: Place, message: &str) -> Violation {
+fn build_startup_finding(scene: &Scene, server: &DragonflyServer, topic: &str, at: Place, message: &str) -> Finding {
     let name = &server.container.name;
     DragonflyCannotStart::finding(
         scene.workload(),
@@ -125,7 +125,7 @@ fn build_startup_finding(scene: &Scene, server: &DragonflyServer, topic: &str, a
     )
 }
 
-fn check_maxmemory_suffices_for_threads(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+fn check_maxmemory_suffices_for_threads(scene: &Scene, server: &DragonflyServer) -> Option<Finding> {
     let maxmemory = server.effective_maxmemory()?;
     let max_threads = maxmemory.bytes / DragonflyServer::THREAD_BYTES;
     let resources = scene.workload().place(server.container.at.key("resources"));
@@ -190,7 +190,7 @@ fn build_finding_for_node_with_more_cores(
     resources: Place,
     max_threads: u64,
     maxmemory_text: &str,
-) -> Violation {
+) -> Finding {
     let cores = if max_threads == 1 { "1 core".to_owned() } else { format!("{max_threads} cores") };
     let message = format!(
         "Dragonfly exits on a node with more than {cores}: it runs a thread for each, a thread needs 256Mi, and \
@@ -217,7 +217,7 @@ fn build_steps_raising_maxmemory(
     steps
 }
 
-fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) -> Option<Finding> {
     if let Some(at) = server.find_unparsable_maxmemory() {
         let fix = server
             .build_manual_fix("write a size such as `--maxmemory=512Mi`, or remove the flag to get 80% of the limit");
@@ -254,7 +254,7 @@ fn check_malformed_or_redis_only_flags(scene: &Scene, server: &DragonflyServer) 
     None
 }
 
-fn check_password_settings_allow_start(scene: &Scene, server: &DragonflyServer) -> Option<Violation> {
+fn check_password_settings_allow_start(scene: &Scene, server: &DragonflyServer) -> Option<Finding> {
     let release = server.major_minor_version();
     if server.flags.has_env_for_flag("PASSWORD")
         && release.is_none_or(|release| release >= FIRST_RELEASE_REFUSING_DFLY_PASSWORD)

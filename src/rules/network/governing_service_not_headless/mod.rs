@@ -12,7 +12,8 @@ use crate::rules::applicability::Applicability;
 use crate::rules::context::Context;
 use crate::rules::cost::FixSideEffect;
 use crate::rules::door::Door;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::Finding;
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::{FixSafety, Stage};
 use crate::rules::profile::{ProfileAction, Profiles, WARN};
 use crate::rules::registry::rule;
@@ -21,7 +22,6 @@ use crate::rules::remedy::AdviceOption;
 use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::rules::step::AdviceStep;
-use crate::rules::violation::Violation;
 use crate::workload::{GoverningService, Service, Topology, Workload};
 
 const MAKE_HEADLESS: &str = "make it headless: clusterIP None";
@@ -129,7 +129,7 @@ rule! {
 }
 
 impl GoverningServiceNotHeadless {
-    fn report(context: &Context, findings: &mut Vec<Violation>, workload: &Workload, severity: Severity) {
+    fn report(context: &Context, findings: &mut Vec<Finding>, workload: &Workload, severity: Severity) {
         let Some(governing) = &workload.governing else { return };
         let Some(service) = governing.service.value() else { return };
         let place_in_service = |path: &str| Place::new(service.object.clone(), Pointer::new(path));
@@ -160,12 +160,12 @@ impl GoverningServiceNotHeadless {
 }
 
 impl ModelRule for GoverningServiceNotHeadless {
-    fn check(&self, context: &Context, findings: &mut Vec<Violation>, workload: &Workload) {
+    fn check(&self, context: &Context, findings: &mut Vec<Finding>, workload: &Workload) {
         let Some(governing) = &workload.governing else { return };
         Self::report(context, findings, workload, choose_severity(workload, may_need_pod_names(workload, governing)));
     }
 
-    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let earlier_count = findings.len();
         let (workload, mut context) = (scene.workload(), Cow::Borrowed(scene.context()));
         let Some(governing) = &workload.governing else { return };
@@ -184,7 +184,7 @@ impl ModelRule for GoverningServiceNotHeadless {
         }
     }
 
-    fn check_object_without_workload(&self, findings: &mut Vec<Violation>, service: &Value) {
+    fn check_object_without_workload(&self, findings: &mut Vec<Finding>, service: &Value) {
         let (object, at) = (ObjectRef::of(service), Pointer::new("/spec/clusterIP"));
         let name = &object.name;
         let new_finding =
@@ -300,7 +300,7 @@ fn propose_switch_to_other_headless_service(governing: &GoverningService, fallba
 #[cfg(test)]
 mod tests {
     use super::GoverningServiceNotHeadless;
-    use crate::rules::finding::Severity;
+    use crate::rules::fix::Severity;
     use crate::rules::testing::Fixture;
 
     fn severity_for_args(args: &str) -> Severity {

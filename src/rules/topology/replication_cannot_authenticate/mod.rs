@@ -6,13 +6,13 @@ use crate::kubernetes::Place;
 use crate::redis::{AclDenial, has_placeholder};
 use crate::rules::chart_fix::ChartTopic;
 use crate::rules::fault;
-use crate::rules::finding::{Fix, Severity};
+use crate::rules::finding::{Finding, ViolationMessage};
+use crate::rules::fix::{Fix, Severity};
 use crate::rules::info::FixSafety;
 use crate::rules::profile::{DENY, Profiles, WARN};
 use crate::rules::registry::rule;
 use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, LoginRefusal, Scene, StartVariant, StartupRole, Tristate};
-use crate::rules::violation::{Violation, ViolationMessage};
 use crate::workload::{ChartRelease, Config, Container, Role, Topology};
 
 rule! {
@@ -92,7 +92,7 @@ struct PasswordProblem {
 }
 
 impl SceneRule for ReplicationCannotAuthenticate {
-    fn check(&self, scene: &Scene, findings: &mut Vec<Violation>) {
+    fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         // An operator's workload is skipped, because the operator gives the password to all servers and Sentinels.
         if workload.topology == Topology::Standalone || scene.custom_resource_kind().is_some() {
@@ -120,7 +120,7 @@ impl SceneRule for ReplicationCannotAuthenticate {
 }
 
 /// Reports a replica or Sentinel if the master refuses all of its connections because of TLS or the ACL user.
-fn check_tls_and_acl_of_master_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Violation> {
+fn check_tls_and_acl_of_master_login<'a>(scene: &Scene<'a>, redis: &'a Container) -> Option<Finding> {
     let mut links = scene.list_master_links(redis);
     // A connection that is made at start-up goes first, since it is a better example than one made after a failover.
     links.sort_by_key(|link| link.host.is_none());
@@ -249,7 +249,7 @@ fn lacks_auth_pass(scene: &Scene, sentinel: &Container) -> bool {
 }
 
 /// Reports a Sentinel without `auth-pass` if the address of its master is known only at run time.
-fn check_auth_pass_for_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Violation> {
+fn check_auth_pass_for_unknown_master(scene: &Scene, sentinel: &Container) -> Option<Finding> {
     let workload = scene.workload();
     let sentinels = workload.sentinels.as_ref()?;
     let is_unknown = match sentinels.masters.first() {
