@@ -18,7 +18,7 @@ use crate::kubernetes::{ObjectRef, to_printable_line};
 use crate::manifests::ManifestWorkload;
 use crate::patch::stages::is_missing_limit;
 use crate::report::{FirstStep, Page};
-use crate::rules::lines::AdviceSnippet;
+use crate::rules::advice::lines::AdviceSnippet;
 use crate::rules::{self, Precaution};
 use crate::yaml::format_as_block_yaml;
 

@@ -5,145 +5,104 @@
 //! `mod.rs`. Rules read the model and the `Scene`. They have no access to policies, the code of the doors or the
 //! network.
 
-mod applicability;
-mod before;
+pub(crate) mod advice;
 mod changes;
-mod chart_fix;
-mod chart_values;
-mod chart_words;
 mod clients;
 mod configuration;
-mod configured;
-mod consent;
-mod context;
-mod cost;
 mod cpu;
-mod directive;
-mod door;
+mod define;
 mod dragonfly;
-mod example;
-mod existing_data;
-mod fault;
 mod finding;
-mod fix;
-mod gap;
-mod harm;
-mod info;
-mod input;
-pub(crate) mod lines;
 mod live;
-mod live_check;
 pub(crate) mod maxmemory;
-mod measurement;
 mod memory;
 mod monitoring;
 mod network;
-mod notice;
-mod operator_chart;
 mod operators;
-mod parameters;
-mod precaution;
 mod probes;
-mod profile;
-mod registry;
 mod releases;
-mod remark;
-mod remedy;
-#[cfg(test)]
-mod replication_fixtures;
-mod resize;
-mod resource_fix;
-mod rule;
-mod rule_id;
-mod same_cause;
 mod scene;
 mod security;
-mod sentinel_set;
-mod step;
-mod step_edits;
 mod storage;
 #[cfg(test)]
 pub(crate) mod testing;
-#[cfg(test)]
-mod tests;
 mod topology;
-mod transition;
-mod weak_points;
-mod withheld;
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
+pub(crate) use self::advice::chart_fix::{ChartFix, HelmAdvice};
+pub(crate) use self::advice::chart_values::ChartKeys;
+pub(crate) use self::advice::directive::DirectiveValue;
+pub(crate) use self::advice::directive::{SAVE, has_data_directory_on_no_volume};
+pub(crate) use self::advice::operator_chart::OperatorChartMessages;
+pub(crate) use self::advice::precaution::Precaution;
+pub(crate) use self::advice::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
+pub(crate) use self::advice::resource_fix::ResourceFix;
+pub(crate) use self::advice::step::AdviceStep;
+pub(crate) use self::advice::step_edits::SuggestionTarget;
+pub(crate) use self::define::configured::ConfiguredRule;
+pub(crate) use self::define::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
 #[doc(hidden)]
-pub use self::applicability::Applicability;
-pub(crate) use self::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBeforeChange};
-pub(crate) use self::chart_fix::{ChartFix, HelmAdvice};
-pub(crate) use self::chart_values::ChartKeys;
-pub(crate) use self::configured::ConfiguredRule;
-pub(crate) use self::consent::{
+pub use self::define::door::Door;
+pub(crate) use self::define::example::expand_example_to_statefulset;
+pub(crate) use self::define::harm::{Harm, ProbeSymptom};
+pub(crate) use self::define::info::{Doors, FixSafety, Stage};
+pub(crate) use self::define::info::{GivenMemory, SettingGroup};
+#[doc(hidden)]
+pub use self::define::info::{RuleInfo, Strongest};
+pub(crate) use self::define::live_check::count_uncovered_slots;
+pub(crate) use self::define::live_check::describe_what_fills_server;
+pub(crate) use self::define::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
+#[doc(hidden)]
+pub use self::define::notice::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, NOTICES, Notice};
+pub(crate) use self::define::notice::{IGNORE_UNUSED, UNKNOWN_FACT, notice};
+#[cfg(test)]
+pub(crate) use self::define::profile::{ProfileAction, ProfileSetting, Profiles};
+#[doc(hidden)]
+pub use self::define::registry::Entry;
+pub(crate) use self::define::rule_id::RuleId;
+pub(crate) use self::define::same_cause::SameCause;
+pub use self::finding::Finding;
+#[doc(hidden)]
+pub use self::finding::applicability::Applicability;
+pub(crate) use self::finding::consent::{
     AOF_RULE, FIRST_BOUND_RULE, IGNORE, RESTART_RULE, advise_annotation, has_dormant_eviction_policy,
 };
-pub(crate) use self::context::{Context, Lifecycle, OwnedMaxmemory, OwnedValue, OwnedValues};
-pub(crate) use self::cost::{FixSideEffect, MAXMEMORY_POLICY};
-pub(crate) use self::directive::DirectiveValue;
-pub(crate) use self::directive::{SAVE, has_data_directory_on_no_volume};
+pub(crate) use self::finding::cost::{FixSideEffect, MAXMEMORY_POLICY};
+pub(crate) use self::finding::fault::OutageCause;
+pub(crate) use self::finding::fix::ALSO_HERE;
 #[doc(hidden)]
-pub use self::door::Door;
-pub(crate) use self::example::expand_example_to_statefulset;
-pub(crate) use self::existing_data::{has_lasting_volume, has_no_maxmemory, may_load_data_at_startup};
-pub(crate) use self::fault::OutageCause;
-pub use self::finding::Finding;
+pub use self::finding::fix::Severity;
+pub(crate) use self::finding::fix::{Edit, Fix, Identity};
+pub(crate) use self::finding::gap::is_made_worse;
+pub(crate) use self::finding::remark::ViolationRemark;
+pub(crate) use self::finding::withheld::{ADOPT, Withheld};
 pub(crate) use self::finding::{BriefText, ConfigLoadEffect, MessageWithAssumptions, ViolationMessage};
-pub(crate) use self::fix::ALSO_HERE;
-#[doc(hidden)]
-pub use self::fix::Severity;
-pub(crate) use self::fix::{Edit, Fix, Identity};
-pub(crate) use self::gap::is_made_worse;
-pub(crate) use self::harm::{Harm, ProbeSymptom};
-pub(crate) use self::info::{Doors, FixSafety, Stage};
-pub(crate) use self::info::{GivenMemory, SettingGroup};
-#[doc(hidden)]
-pub use self::info::{RuleInfo, Strongest};
 pub(crate) use self::live::describe_refused_writes;
-pub(crate) use self::live_check::count_uncovered_slots;
-pub(crate) use self::live_check::describe_what_fills_server;
-pub(crate) use self::live_check::mark_fix_unsafe_if_data_exceeds_maxmemory;
 pub(crate) use self::maxmemory::derivation::Derivation;
 pub(crate) use self::maxmemory::derivation::DeriveMethod;
 pub(crate) use self::maxmemory::derived::Derived;
 pub(crate) use self::maxmemory::existing::Existing;
+pub(crate) use self::maxmemory::existing_data::{has_lasting_volume, has_no_maxmemory, may_load_data_at_startup};
 pub(crate) use self::maxmemory::headroom::{Demand, Peak, Writes};
+pub(crate) use self::maxmemory::measurement::{
+    MEASURED_ANNOTATION, MeasuredPeak, Measurement, SetMaxmemory, is_recent,
+};
 pub(crate) use self::maxmemory::ratio::Ratio;
 pub(crate) use self::maxmemory::resilient::OutputBufferClass;
-pub(crate) use self::measurement::{MEASURED_ANNOTATION, MeasuredPeak, Measurement, SetMaxmemory, is_recent};
 pub(crate) use self::memory::memory_request_missing::SENTINEL_MEMORY;
 pub(crate) use self::memory::replica_smaller_than_master::{REPLICA_SIZE_RULE, rule_id_if_master_outgrows_replicas};
-#[doc(hidden)]
-pub use self::notice::{EXCEPTION_EXPIRED, EXCEPTION_EXPIRING, EXCEPTION_UNUSED, NOTICES, Notice};
-pub(crate) use self::notice::{IGNORE_UNUSED, UNKNOWN_FACT, notice};
-pub(crate) use self::operator_chart::OperatorChartMessages;
-pub(crate) use self::precaution::Precaution;
-#[cfg(test)]
-pub(crate) use self::profile::{ProfileAction, ProfileSetting, Profiles};
-#[doc(hidden)]
-pub use self::registry::Entry;
-pub(crate) use self::remark::ViolationRemark;
-pub(crate) use self::remedy::{AdviceOption, Decision, Suggestion, format_advice_options};
-pub(crate) use self::resource_fix::ResourceFix;
-pub(crate) use self::rule_id::RuleId;
-pub(crate) use self::same_cause::SameCause;
+pub(crate) use self::scene::before::{ChangeHarm, ServicesInOtherReleases, WorkloadBeforeChange};
+pub(crate) use self::scene::transition::{
+    ApplyMode, DeployOptions, DeployTool, DroppedObject, PodReplacement, RefusedUpdateAction, Relocation, Teardown,
+    TeardownCause, Transition,
+};
 pub(crate) use self::scene::{
     AOF_WRITTEN, BusProtectionCause, ClientEndpoint, DataCompatibility, DurableVolume, ExecPassword, MemoryAutoscaler,
     Port, PredictedDataOutcome, Scene, ServerChange, StartVariant, Tristate, find_evicting_maxmemory_policy,
     may_expose_workload_externally, new_release_refuses_old_rdb_format,
 };
-pub(crate) use self::step::AdviceStep;
-pub(crate) use self::step_edits::SuggestionTarget;
-pub(crate) use self::transition::{
-    ApplyMode, DeployOptions, DeployTool, DroppedObject, PodReplacement, RefusedUpdateAction, Relocation, Teardown,
-    TeardownCause, Transition,
-};
-pub(crate) use self::withheld::{ADOPT, Withheld};
 
 /// The rules of each group, in the order in which Plimsoll lists them.
 const GROUPS: &[&[Entry]] = &[

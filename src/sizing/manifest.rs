@@ -6,7 +6,7 @@ use super::explain::{describe_load, describe_memory_calculation, list_sizing_not
 use super::load::TopologyKind;
 use super::sizes::{RecommendedSizes, format_byte_quantity, sentinel_resources};
 use crate::purpose::PURPOSE;
-use crate::rules::lines::format_create_password_secret_command;
+use crate::rules::advice::lines::format_create_password_secret_command;
 
 /// A YAML document with the comments that precede it.
 pub(crate) struct CommentedDocument {

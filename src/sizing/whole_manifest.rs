@@ -6,7 +6,7 @@ use super::load::TopologyKind;
 use super::manifest::{CommentedDocument, build_stateful_set_fragment, format_secret_creation_instructions};
 use super::sizes::RecommendedSizes;
 use crate::rules::OutputBufferClass;
-use crate::rules::lines::{build_exporter_container, build_ingress_rules, build_password_secret_key_ref};
+use crate::rules::advice::lines::{build_exporter_container, build_ingress_rules, build_password_secret_key_ref};
 
 const IMAGE: &str = "redis:8.2.9";
 

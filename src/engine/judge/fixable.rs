@@ -22,7 +22,7 @@ use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text_at};
 use crate::policy::{Action, Policies};
 use crate::rules::OperatorChartMessages;
-use crate::rules::lines::AdviceSnippet;
+use crate::rules::advice::lines::AdviceSnippet;
 use crate::rules::{Finding, RuleId};
 use crate::workload::{Surroundings, Workload};
 

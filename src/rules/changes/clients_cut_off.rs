@@ -1,14 +1,14 @@
 //! A change after which clients no longer reach their server.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::rules::before::ChangeHarm;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::{AddressLoss, LostAddress, Port, Scene, StartVariant, Tristate};
 
 rule! {

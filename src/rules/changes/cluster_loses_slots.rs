@@ -1,15 +1,15 @@
 //! A change that scales a Redis Cluster in, or after which the Cluster's nodes no longer recognise each other.
 
 use crate::kubernetes::Pointer;
-use crate::rules::before::ChangeHarm;
+use crate::rules::advice::precaution::Precaution;
+use crate::rules::define::info::{Doors, FixSafety, Strongest};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety, Strongest};
-use crate::rules::precaution::Precaution;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
+use crate::rules::scene::before::ChangeHarm;
 use crate::workload::Topology;
 
 rule! {

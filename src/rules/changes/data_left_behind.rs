@@ -1,20 +1,20 @@
 //! A change after which a server no longer loads or saves its files.
 
 use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
-use crate::rules::before::ChangeHarm;
-use crate::rules::consent::{RESTART_RULE, advise_annotation};
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{Doors, FixSafety, Strongest};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety, Strongest};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::consent::{RESTART_RULE, advise_annotation};
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::scene::before::ChangeHarm;
+use crate::rules::scene::transition::{DeployTool, PodReplacement, Teardown};
 use crate::rules::scene::{
     AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
     Scene, ServerChange, StartVariant,
 };
-use crate::rules::transition::{DeployTool, PodReplacement, Teardown};
 
 rule! {
     /// A change leaves the server's data behind

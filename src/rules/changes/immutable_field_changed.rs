@@ -6,15 +6,15 @@ use crate::kubernetes::{
     CLAIM_SIZE, FieldConflict, ObjectRef, Place, Pointer, RefusalCause, RefusedChange, array_at, quote_for_shell,
     text_at,
 };
-use crate::rules::before::ChangeHarm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
-use crate::rules::transition::DeployTool;
+use crate::rules::scene::before::ChangeHarm;
+use crate::rules::scene::transition::DeployTool;
 
 rule! {
     /// A change touches a field that the API server won't change

@@ -5,7 +5,7 @@ mod cluster_loses_slots;
 mod data_left_behind;
 mod immutable_field_changed;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,13 +1,13 @@
 //! A client that connects to a Sentinel-managed server directly.
 
 use crate::kubernetes::ClientRole;
-use crate::rules::fault::OutageCause;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
 
 rule! {

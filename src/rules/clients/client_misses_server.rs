@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Seen, array_at, json, text_at};
-use crate::rules::door::Door;
+use crate::rules::advice::lines;
+use crate::rules::define::door::Door;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::lines;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{
     ClientConnection, ConfiguredAddress, Scene, StartupRole, Tristate, is_headless, list_service_name_variants,
     strip_product_and_role_suffixes,

@@ -4,7 +4,7 @@ mod client_bypasses_sentinel;
 mod client_misses_server;
 mod client_single_node_of_cluster;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[

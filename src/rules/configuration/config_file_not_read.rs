@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, json, text_at};
 use crate::redis::is_directive;
+use crate::rules::advice::precaution::Precaution;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::precaution::Precaution;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
 use crate::workload::{Container, is_known_server_or_sentinel_image, mount_path};
 

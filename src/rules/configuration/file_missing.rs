@@ -3,16 +3,16 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Snapshot, array_at, text_at};
-use crate::rules::context::Lifecycle;
-use crate::rules::door::Door;
-use crate::rules::fault::OutageCause;
+use crate::rules::define::context::Lifecycle;
+use crate::rules::define::door::Door;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant};
 use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
 

@@ -1,15 +1,15 @@
 //! An update to an image that can't load the data files that the previous image wrote.
 
 use crate::redis::Product;
-use crate::rules::before::ChangeHarm;
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::{DataCompatibility, Scene};
 
 rule! {
@@ -160,7 +160,7 @@ mod tests {
     use serde_json::json;
 
     use super::ImageCannotReadData;
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes};
 
     const CLAIM: &str =

@@ -12,7 +12,7 @@ mod sentinel_config_read_only;
 mod server_leaves_container;
 mod stop_signal_lost;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[

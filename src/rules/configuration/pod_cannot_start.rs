@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::kubernetes::{Pointer, array_at, join_command_and_args_in_lowercase, text_at};
 use crate::redis::has_placeholder;
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_mount_containing_path};
 use crate::workload::is_busybox_or_alpine_image;
 

@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::purpose::{KnownPurpose, PURPOSE, Purpose};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// The webhook can't read the declared purpose

@@ -1,13 +1,13 @@
 //! An update that renames or disables a command that the append-only file may contain.
 
 use crate::redis::{Applied, has_placeholder};
-use crate::rules::before::ChangeHarm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::{Scene, StartVariant};
 use crate::workload::{Container, Persistence};
 

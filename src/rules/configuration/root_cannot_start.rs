@@ -1,16 +1,16 @@
 //! An image that starts as root, with a security context under which that start fails.
 
 use crate::kubernetes::{array_at, text_at};
+use crate::rules::advice::remedy::Suggestion;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::Suggestion;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, find_mount_containing_path};
-use crate::rules::step::AdviceStep;
 use crate::workload::{
     Container, entrypoint_drops_root_without_capability_check, image_starts_as_root, is_busybox_or_alpine_image,
     keeps_default_capability,

@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::iter_strings_at;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{MountedFile, Scene, StartVariant};
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// `daemonize yes` makes the container exit

@@ -4,12 +4,12 @@ use serde_json::Value;
 
 use crate::kubernetes::{strings_at, text_at};
 use crate::redis::is_official_image;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, Scene, StartVariant};
 use crate::shell::{ControlOperator, base_name, list_script_commands, mentions_server_program};
 use crate::workload::{Container, Persistence, split_repository_and_tag};

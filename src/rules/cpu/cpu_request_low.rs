@@ -3,18 +3,18 @@
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::rules::applicability::Applicability;
+use crate::rules::advice::remedy::Suggestion;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::parameters::CpuParam;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::parameters::CpuParam;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::Suggestion;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Millicores, Scene};
-use crate::rules::step::AdviceStep;
 use crate::workload::FactName;
 
 const DEFAULT_MINIMUM: Millicores = Millicores(250);

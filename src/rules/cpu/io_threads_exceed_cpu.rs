@@ -1,14 +1,14 @@
 //! A Redis server with more threads than cores.
 
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, ThreadDirective};
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// A server runs more threads than its CPU limit has cores

@@ -4,7 +4,7 @@ mod cpu_limit_below_one_core;
 mod cpu_request_low;
 mod io_threads_exceed_cpu;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[

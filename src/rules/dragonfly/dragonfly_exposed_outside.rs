@@ -1,14 +1,14 @@
 //! A Dragonfly that can be reached from outside the cluster, without a password or without TLS.
 
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::network::exposed_outside::{DENY_UNLESS_PRIVATE, find_port_exposures};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene, Tristate};
 
 rule! {

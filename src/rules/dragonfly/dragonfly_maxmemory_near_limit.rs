@@ -1,18 +1,18 @@
 //! A Dragonfly server whose `--maxmemory` is above or too close to its memory limit.
 
 use super::dragonfly_limit_missing::DragonflyLimitMissing;
+use crate::rules::advice::remedy::{AdviceOption, Suggestion};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::{AdviceOption, Suggestion};
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, DragonflyThreadCount, EffectiveMaxmemory, Scene};
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// Dragonfly's maxmemory leaves no room below the memory limit

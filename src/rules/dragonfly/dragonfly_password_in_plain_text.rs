@@ -2,13 +2,13 @@
 
 use crate::kubernetes::Place;
 use crate::redis::is_password_placeholder;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::remark::NEW_PASSWORD_RISK;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::NEW_PASSWORD_RISK;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
 use crate::workload::Fact;
 

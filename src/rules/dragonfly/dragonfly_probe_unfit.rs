@@ -1,15 +1,15 @@
 //! A Dragonfly without a readiness probe, or with a liveness probe that restarts a healthy server.
 
 use crate::kubernetes::{Pointer, array_at, strings_at};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{DragonflyServer, Scene};
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// Dragonfly's probes are missing, or restart a healthy server

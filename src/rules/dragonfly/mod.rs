@@ -9,7 +9,7 @@ mod dragonfly_password_in_plain_text;
 mod dragonfly_probe_unfit;
 mod dragonfly_request_below_limit;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order of every table that we print.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,14 +1,14 @@
 //! A running node of a Redis Cluster that refuses all clients with CLUSTERDOWN.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::finding::fix::Severity;
 use crate::workload::Workload;
 
 rule! {

@@ -1,17 +1,17 @@
 //! A running server whose current directives differ from those in its configuration.
 
 use crate::redis::{has_one_plain_value, is_settable_only_at_start};
-use crate::rules::context::Context;
-use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{
     ServerProblem, check_running_servers, format_config_set_advice, quote_for_redis_cli, sanitize_server_text,
 };
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::Finding;
+use crate::rules::finding::fix::Severity;
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::{LiveServer, Workload};
 
 rule! {

@@ -1,15 +1,17 @@
 //! A running server whose resident memory (RSS) is much larger than its data.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{
+    ServerProblem, check_running_servers, format_config_set_advice, percent_of_whole,
+};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, check_running_servers, format_config_set_advice, percent_of_whole};
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::Workload;
 
 rule! {

@@ -1,18 +1,18 @@
 //! The rule for a running server that has used most of its maxmemory.
 
 use crate::purpose::Purpose;
-use crate::rules::context::Context;
-use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{
     ServerProblem, advise_on_full_server, check_running_servers, describe_what_fills_server, percent_of_whole,
 };
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::Finding;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::workload::Workload;
 

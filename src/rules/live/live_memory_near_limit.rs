@@ -1,21 +1,21 @@
 //! The rule for a running server whose memory use is close to its container's limit.
 
 use crate::kubernetes::Quantity;
-use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{
     ServerProblem, check_running_servers, current_memory_limit, is_maxmemory_too_high_for_limit, percent_of_whole,
     size_limit_for_data,
 };
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::Finding;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::resilient::ForkBehavior;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::LiveServer;
 

@@ -1,13 +1,13 @@
 //! The rule for a running server that was blocked for a second or longer.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{ServerProblem, check_running_servers, sanitize_server_text};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, check_running_servers, sanitize_server_text};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::finding::fix::Severity;
 use crate::workload::{LiveServer, Workload};
 
 rule! {

@@ -1,19 +1,19 @@
 //! The rule for a running queue that has used more than half of its maxmemory.
 
 use crate::purpose::{KnownPurpose, Purpose};
-use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{
     ServerProblem, check_running_servers, current_memory_limit, format_config_set_advice, percent_of_whole,
 };
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::Finding;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::{LiveServer, Workload};
 

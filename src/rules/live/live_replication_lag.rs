@@ -1,16 +1,16 @@
 //! The rule for a running replica that is behind its master or disconnected from it.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{ServerProblem, check_running_servers};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, check_running_servers};
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::{Answers, MemoryContent, Workload};
 
 rule! {

@@ -1,15 +1,15 @@
 //! The rule for slots of a running Redis Cluster that no master serves.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, check_running_servers, count_uncovered_slots};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::workload::{LiveServer, SLOTS, Workload};
 
 rule! {

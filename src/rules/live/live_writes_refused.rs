@@ -1,14 +1,14 @@
 //! The rule for a running server that has refused writes, whether or not it is still full.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::live_check::{ServerProblem, advise_on_full_server, check_running_servers};
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::live_check::{ServerProblem, advise_on_full_server, check_running_servers};
+use crate::rules::finding::fix::Severity;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::{Answers, Workload};
 
 rule! {

@@ -1,5 +1,5 @@
 //! The rules that check the replies of running servers. They report nothing without `plimsoll audit --live`. Their
-//! shared code is in `rules/live_check.rs`.
+//! shared code is in `rules/define/live_check.rs`.
 
 mod live_clients_spike;
 mod live_cluster_not_ok;
@@ -19,7 +19,7 @@ mod live_slots_uncovered;
 mod live_writes_refused;
 
 pub(crate) use self::live_writes_refused::describe_refused_writes;
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[

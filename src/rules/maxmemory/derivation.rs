@@ -5,7 +5,7 @@ use super::headroom::{Demand, Writes};
 use super::ratio::Ratio;
 use super::resilient::{ForkBehavior, SMALLEST_LIMIT};
 use super::size;
-use crate::rules::remark::ViolationRemark;
+use crate::rules::finding::remark::ViolationRemark;
 use crate::workload::{Container, Workload};
 
 /// A policy's settings for deriving maxmemory from the memory limit.

@@ -9,9 +9,9 @@ use super::derivation::Derivation;
 use super::headroom::memory_needed_without_fork;
 use crate::kubernetes::{Lookup, WithMasters, array_at, iter_strings_at, json, text_at};
 use crate::purpose::KnownPurpose;
-use crate::rules::consent::has_dormant_eviction_policy;
-use crate::rules::context::{Context, Lifecycle};
-use crate::rules::door::Door;
+use crate::rules::define::context::{Context, Lifecycle};
+use crate::rules::define::door::Door;
+use crate::rules::finding::consent::has_dormant_eviction_policy;
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Fact, Volume, Workload, split_repository_and_tag};
 

@@ -1,6 +1,6 @@
 //! The memory limits that a server's manifest does not give: the default memory, and the size of an adoption.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
 use crate::rules::maxmemory::size;
 use crate::rules::scene::Scene;
 use crate::rules::{Lifecycle, Measurement};

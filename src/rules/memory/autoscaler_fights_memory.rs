@@ -1,17 +1,17 @@
 //! The rule for an autoscaler that may take away memory or Sentinels that Redis needs.
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::Container;
 
 /// The smallest number of Sentinels that can still fail over after losing one.

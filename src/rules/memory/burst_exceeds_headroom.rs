@@ -1,16 +1,16 @@
 //! The rule for a server that exceeds its memory limit with one slow client, or with a snapshot under its write load.
 
 use super::maxmemory_missing::MaxmemoryMissing;
-use crate::rules::chart_fix::ChartTopic;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::maxmemory::weak_points::ServerAtMaxmemory;
 use crate::rules::scene::Scene;
-use crate::rules::weak_points::ServerAtMaxmemory;
 
 rule! {
     /// One slow reader or a snapshot can get a full server killed

@@ -1,14 +1,14 @@
 //! The rule for a cache without an eviction policy.
 
-use crate::rules::cost::MAXMEMORY_POLICY;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::cost::MAXMEMORY_POLICY;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 
 rule! {

@@ -2,17 +2,17 @@
 
 use crate::kubernetes::array_at;
 use crate::redis::{BUS_PROTECTION, RefusalKind, Server};
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::context::Context;
-use crate::rules::fault::OutageCause;
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{FixSafety, Strongest};
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::profile::{DENY, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::input::RequiredRuleInput;
-use crate::rules::profile::{DENY, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::{BusProtectionCause, Scene, StartVariant};
 use crate::workload::{Config, ConfigProblem, Container, Workload, WrongStart};
 
@@ -295,7 +295,7 @@ fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::memory::config_not_accepted::ConfigNotAccepted;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 

@@ -1,14 +1,14 @@
 //! The rule for a queue or store whose `maxmemory-policy` evicts keys.
 
 use crate::purpose::Purpose;
-use crate::rules::cost::MAXMEMORY_POLICY;
-use crate::rules::existing_data::has_no_maxmemory;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::cost::MAXMEMORY_POLICY;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::maxmemory::existing_data::has_no_maxmemory;
 use crate::rules::scene::{Scene, find_evicting_maxmemory_policy};
 
 rule! {

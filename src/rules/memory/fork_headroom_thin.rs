@@ -4,24 +4,24 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::maxmemory_missing::MaxmemoryMissing;
-use crate::rules::applicability::Applicability;
-use crate::rules::chart_fix::ChartTopic;
-use crate::rules::directive::DirectiveValue;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::directive::DirectiveValue;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{AUDIT, ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::maxmemory::weak_points::ServerAtMaxmemory;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
-use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::Container;
 
 /// The parameters, as a `RedisPolicy` writes them.

@@ -1,22 +1,22 @@
 //! The rule for a maxmemory that takes too large a share of the memory limit.
 
 use super::maxmemory_missing::MaxmemoryMissing;
-use crate::rules::context::Context;
-use crate::rules::directive::DirectiveValue;
+use crate::rules::advice::directive::DirectiveValue;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{AtResize, FixSafety, SettingGroup, Stage, Strongest};
-use crate::rules::input::RequiredRuleInput;
 use crate::rules::maxmemory::derivation::Derivation;
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, FactName, Workload};
 
 rule! {

@@ -1,17 +1,17 @@
 //! The rule for a maxmemory that leaves most of the memory limit unused.
 
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::Storage;
 
 /// A write load so heavy that a fork copies the whole data set.

@@ -1,17 +1,17 @@
 //! The rule for an update that changes the memory limit but not maxmemory.
 
-use crate::rules::context::Context;
+use crate::rules::advice::resource_fix::ResourceFix;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{AtResize, Doors, FixSafety, SettingGroup, Stage, Strongest};
+use crate::rules::define::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{AtResize, Doors, FixSafety, SettingGroup, Stage, Strongest};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::resource_fix::ResourceFix;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Workload};
 
 rule! {

@@ -1,28 +1,28 @@
 //! The rule for a Redis server without maxmemory.
 
 use super::memory_limit_missing::MemoryLimitMissing;
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::context::{Context, Lifecycle};
-use crate::rules::cost::FixSideEffect;
-use crate::rules::directive::DirectiveValue;
-use crate::rules::door::Door;
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::directive::DirectiveValue;
+use crate::rules::advice::remedy::{Decision, Suggestion};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::{Context, Lifecycle};
+use crate::rules::define::door::Door;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::live_check::estimate_limit_from_used_memory;
+use crate::rules::define::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::define::same_cause::SameCause;
+use crate::rules::finding::cost::FixSideEffect;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::input::RequiredRuleInput;
-use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::{Decision, Suggestion};
-use crate::rules::rule::SceneRule;
-use crate::rules::same_cause::SameCause;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Fact, FactName, Topology, Workload, Wrong};
 
 rule! {

@@ -4,17 +4,17 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::purpose::KnownPurpose;
-use crate::rules::cost::{EvictableKeys, FixSideEffect, MAXMEMORY_POLICY};
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::cost::{EvictableKeys, FixSideEffect, MAXMEMORY_POLICY};
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, DENY, ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Persistence, Topology};
 
 /// The parameters, as a `RedisPolicy` writes them.

@@ -4,21 +4,21 @@ use crate::kubernetes::capacity::{
     limit_ranges_allow_memory_request_and_limit, list_limit_ranges_in_namespace_of_workload,
 };
 use crate::kubernetes::{Place, Quantity};
-use crate::rules::before::ChangeHarm;
-use crate::rules::consent::{FIRST_BOUND_RULE, advise_annotation};
-use crate::rules::door::Door;
-use crate::rules::existing_data::has_no_maxmemory;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::consent::{FIRST_BOUND_RULE, advise_annotation};
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety};
+use crate::rules::maxmemory::existing_data::has_no_maxmemory;
 use crate::rules::maxmemory::first_limit::SMALLEST_FIRST_LIMIT;
 use crate::rules::maxmemory::headroom::{max_data_bytes_under_limit, memory_needed_without_fork};
+use crate::rules::maxmemory::measurement::Measurement;
 use crate::rules::maxmemory::size;
-use crate::rules::measurement::Measurement;
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::{PredictedDataOutcome, Scene, StartupRole, find_evicting_maxmemory_policy};
 use crate::workload::{Container, Memory, Needs, VolumeSource};
 

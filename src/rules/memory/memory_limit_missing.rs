@@ -8,16 +8,24 @@ use serde::Deserialize;
 use super::memory_limit_below_data::may_new_limit_be_too_small_for_data;
 use crate::kubernetes::Quantity;
 use crate::purpose::PURPOSE;
-use crate::rules::applicability::Applicability;
-use crate::rules::chart_fix::ChartTopic;
-use crate::rules::configured::ConfiguredRule;
-use crate::rules::context::{Context, Lifecycle};
-use crate::rules::cost::FixSideEffect;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::remedy::{AdviceOption, Decision};
+use crate::rules::advice::resize::list_resize_edits;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::configured::ConfiguredRule;
+use crate::rules::define::context::{Context, Lifecycle};
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{FixSafety, GivenMemory, SettingGroup, Stage};
+use crate::rules::define::live_check::estimate_limit_from_used_memory;
+use crate::rules::define::parameters::QuantityParam;
+use crate::rules::define::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::{SceneRule, SceneRuleAdapter};
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::cost::FixSideEffect;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, GivenMemory, SettingGroup, Stage};
-use crate::rules::live_check::estimate_limit_from_used_memory;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::own_limit::{OwnLimitReason, find_own_limit_reason};
 use crate::rules::maxmemory::size;
@@ -25,15 +33,7 @@ use crate::rules::maxmemory::unwritten_limit::{
     IMPLAUSIBLE_LIMIT_BYTES, LIMIT_PATH, choose_default_memory_limit, choose_floor, find_adopted_limit,
     memory_limit_before_update,
 };
-use crate::rules::parameters::QuantityParam;
-use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::{AdviceOption, Decision};
-use crate::rules::resize::list_resize_edits;
-use crate::rules::rule::{SceneRule, SceneRuleAdapter};
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Needs, Persistence, Role, Storage, Workload, has_sign_of_server};
 
 /// The parameters, as a `RedisPolicy` writes them.

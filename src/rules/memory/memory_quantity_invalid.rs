@@ -1,17 +1,17 @@
 //! The rule for a memory request or limit that is not a usable Kubernetes quantity.
 
 use crate::kubernetes::Quantity;
-use crate::rules::chart_fix::ChartTopic;
-use crate::rules::context::Context;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Malformed, Workload, Wrong};
 
 /// The maximum number of characters of a malformed quantity that a message quotes.

@@ -3,17 +3,17 @@
 use super::memory_limit_missing::MemoryLimitMissing;
 use super::memory_request_missing::MemoryRequestMissing;
 use crate::kubernetes::Quantity;
-use crate::rules::context::Context;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Role, Workload};
 
 const EVICTION: &str = "a full node can evict its Pod";

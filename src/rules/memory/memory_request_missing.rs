@@ -1,16 +1,16 @@
 //! The rule for a Redis container without a memory request.
 
 use super::memory_limit_missing::MemoryLimitMissing;
-use crate::rules::context::Context;
+use crate::rules::advice::remedy::Decision;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::define::same_cause::SameCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::profile::{MUTATE_OR_DENY, MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remedy::Decision;
-use crate::rules::rule::ModelRule;
-use crate::rules::same_cause::SameCause;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Role, Workload};
 
 /// The usual limit for a Sentinel.

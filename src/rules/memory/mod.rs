@@ -22,7 +22,7 @@ pub(crate) mod replica_smaller_than_master;
 mod subscriber_buffer_not_sized;
 mod total_buffer_not_sized;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,19 +1,19 @@
 //! The rule for a server whose replica output buffer is not sized to its memory limit.
 
 use crate::redis::REPLICA_BUFFER;
-use crate::rules::cost::FixSideEffect;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{OFF, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::cost::FixSideEffect;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::headroom::{Demand, Writes};
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{OFF, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::SceneRule;
+use crate::rules::maxmemory::weak_points::ServerAtMaxmemory;
 use crate::rules::scene::Scene;
-use crate::rules::weak_points::ServerAtMaxmemory;
 use crate::workload::{Container, Topology};
 
 rule! {

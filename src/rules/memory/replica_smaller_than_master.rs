@@ -3,19 +3,19 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Quantity, array_at, text_at};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::{Described, SceneRule};
+use crate::rules::define::rule_id::RuleId;
+use crate::rules::finding::fix::{Edit, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Edit, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
-use crate::rules::rule_id::RuleId;
 use crate::rules::scene::{Scene, StartupRole};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Fact, Topology, Workload};
 
 rule! {
@@ -213,7 +213,7 @@ pub(crate) fn rule_id_if_master_outgrows_replicas(
 #[cfg(test)]
 mod tests {
     use super::ReplicaSmallerThanMaster;
-    use crate::rules::replication_fixtures::{add_container_fields, server_container_yaml, stateful_set_yaml};
+    use crate::rules::testing::replication_fixtures::{add_container_fields, server_container_yaml, stateful_set_yaml};
     use crate::rules::testing::{advises, finds, passes};
 
     fn master_and_replica_yaml(master: &str, limit: &str, replica: &str) -> String {

@@ -1,14 +1,14 @@
 //! The rule for a server whose subscriber output buffer is too large for its small memory limit.
 
 use crate::redis::SUBSCRIBER_BUFFER;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::resilient::{DEFAULT_SUBSCRIBER_BYTES, OutputBufferClass};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 
 rule! {

@@ -1,15 +1,15 @@
 //! The rule for a server whose clients' buffers can together outgrow its memory limit.
 
 use crate::redis::MAXMEMORY_CLIENTS;
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{OFF, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
 use crate::rules::maxmemory::limit::Sizing;
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{OFF, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::Container;
 

@@ -6,15 +6,15 @@ use serde_json::Value;
 
 use crate::kubernetes::{ClientRole, Kind, array_at, join_command_and_args_in_lowercase};
 use crate::operators::OperatorFeature;
+use crate::rules::advice::lines;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::lines;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{Auth, EnvValue, HostKind, Scene, Tristate};
-use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Role, split_repository_and_tag};
 
 /// The parameters, as a `RedisPolicy` writes them.

@@ -4,7 +4,7 @@ mod alerts_missing;
 mod exporter_missing;
 mod monitor_missing;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules of this group, in the order in which Plimsoll lists them.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,11 +1,11 @@
 //! The rule for an exporter that Prometheus does not scrape.
 
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{Scene, ScrapeStatus};
 
 rule! {

@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at};
-use crate::rules::fault::OutageCause;
+use crate::rules::define::info::{Doors, FixSafety, Stage};
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Edit, Fix, Severity};
-use crate::rules::info::{Doors, FixSafety, Stage};
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Edit, Fix, Severity};
 use crate::rules::scene::{ConfiguredValue, Scene, StartVariant, TrafficDirection};
 use crate::workload::{Container, Role, Topology};
 
@@ -173,7 +173,7 @@ fn selector_for_workload_pods(scene: &Scene) -> Value {
 #[cfg(test)]
 mod tests {
     use super::ClusterBusPortBlocked;
-    use crate::rules::fix::Edit;
+    use crate::rules::finding::fix::Edit;
     use crate::rules::testing::{Fixture, finds, passes};
 
     const CLUSTER: &str = "{args: [--cluster-enabled, 'yes'], set: {replicas: 6}}";

@@ -3,14 +3,14 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, json, text_at};
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, ProfileAction, ProfileSetting, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::EXTERNAL_CLIENTS_CUT_OFF_RISK;
 use crate::rules::scene::{Auth, Scene, Tristate, is_internal_load_balancer};
 use crate::workload::{Container, Role, guess_public_image_behind_private_copy};
 
@@ -217,7 +217,7 @@ fn is_restricted_load_balancer(service: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ExposedOutside;
-    use crate::rules::fix::Severity::{self, High, Info, Medium};
+    use crate::rules::finding::fix::Severity::{self, High, Info, Medium};
     use crate::rules::testing::{Fixture, finds, passes, with_service};
 
     const BALANCER: &str = "type: LoadBalancer, ports: [{port: 6379}]";

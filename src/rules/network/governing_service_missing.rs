@@ -1,16 +1,16 @@
 //! The rule that reports a StatefulSet whose governing Service (`spec.serviceName`) does not exist.
 
 use crate::kubernetes::Pointer;
-use crate::rules::context::Context;
-use crate::rules::door::Door;
+use crate::rules::advice::remedy::Suggestion;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::Suggestion;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
+use crate::rules::finding::fix::Severity;
 use crate::workload::{Topology, Workload};
 
 rule! {

@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, json, scalar_to_string, service_selects_labels, text_at};
 use crate::redis::has_placeholder;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::Scene;
 
 rule! {

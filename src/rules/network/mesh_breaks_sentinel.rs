@@ -1,11 +1,11 @@
 //! The rule that reports a service mesh proxy between Sentinels and the servers that they monitor.
 
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{ConfiguredValue, Scene, StartVariant};
 use crate::workload::{Container, Role, Topology};
 

@@ -15,7 +15,7 @@ mod service_selects_other_pods;
 mod tls_off;
 mod unreachable_by_clients;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The network rules, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[

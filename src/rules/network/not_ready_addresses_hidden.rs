@@ -4,15 +4,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, text_at};
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{MountedFile, Scene, is_headless};
-use crate::rules::step::AdviceStep;
 use crate::workload::{KnownChart, Topology};
 
 rule! {

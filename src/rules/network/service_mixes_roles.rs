@@ -5,13 +5,13 @@ use serde_json::Value;
 use crate::kubernetes::{
     Kind, ObjectRef, Place, Pointer, array_at, iter_strings_at, json, service_selects_labels, text_at,
 };
-use crate::rules::fault::OutageCause;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{ConfiguredValue, MountedFile, Scene, StartVariant, is_headless};
 use crate::workload::{Config, Container, Role, Topology, Workload};
 

@@ -1,11 +1,11 @@
 //! The rule that reports a server or Sentinel without TLS.
 
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{OFF, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{OFF, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
 
 rule! {

@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Auth, IpFamily, LocalOnlyReason, Port, Scene, is_headless};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Role};
 
 rule! {
@@ -274,7 +274,7 @@ fn is_port_name_declared_by_other_workload(scene: &Scene, port_name: &str) -> bo
 #[cfg(test)]
 mod tests {
     use super::UnreachableByClients;
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes, with_file, with_service};
 
     fn pod_with_sidecar(args: &str, other: &str) -> String {

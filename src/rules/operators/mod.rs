@@ -3,7 +3,7 @@
 pub(crate) mod operator_field_ignored;
 pub(crate) mod operator_refuses_resource;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules on operators' custom resources, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,12 +1,12 @@
 //! The rule that reports a field of a custom resource which its operator ignores.
 
 use crate::operators::NoteKind;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::{Described, SceneRule};
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::Scene;
 
 rule! {

@@ -1,13 +1,13 @@
 //! The rule that reports a custom resource which the API server accepts but its operator can't reconcile.
 
 use crate::operators::NoteKind;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::{Described, SceneRule};
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::{Described, SceneRule};
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::Scene;
 
 rule! {

@@ -1,14 +1,14 @@
 //! The rule that reports a liveness probe which fails when another server is down.
 
 use crate::kubernetes::{iter_strings_at, text_at};
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{HostKind, Scene, StartupRole};
 use crate::workload::{Container, Probe};
 

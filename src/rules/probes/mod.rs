@@ -10,7 +10,7 @@ pub(crate) mod probe_timeout_short;
 mod readiness_ignores_sync;
 mod termination_grace_short;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules on probes, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[

@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{Place, array_at, iter_strings_at, json, text_at};
 use crate::redis::{Applied, PasswordForm, is_password_placeholder};
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{EnvValue, HostKind, Scene, StartVariant, runs_bitnami_probe_script};
 use crate::workload::{Container, Probe, Workload, is_known_server_or_sentinel_image};
 

@@ -6,19 +6,19 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, json, json_member, text_at};
 use crate::redis::PasswordForm;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{
     CommandScope, EnvValue, HostKind, LoginRefusal, Port, ProbeScript, RedisCliCall, Scene, StartVariant, Tristate,
     runs_bitnami_probe_script,
 };
-use crate::rules::step::AdviceStep;
 use crate::shell::ClientFailure;
 use crate::workload::{Container, Probe, Role, Topology, Workload};
 
@@ -420,7 +420,7 @@ fn suggest_server_port_for_tcp_probes(
 #[cfg(test)]
 mod tests {
     use super::ProbeCannotPass as Rule;
-    use crate::rules::replication_fixtures::master_discovering_sentinels_yaml;
+    use crate::rules::testing::replication_fixtures::master_discovering_sentinels_yaml;
     use crate::rules::testing::{finds, passes};
 
     const PONG: &str = "redis-cli ping | grep -q PONG";

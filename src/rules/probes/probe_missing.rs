@@ -1,17 +1,17 @@
 //! The rule that reports a server or Sentinel without a readiness probe.
 
 use crate::kubernetes::array_at;
-use crate::rules::applicability::Applicability;
-use crate::rules::chart_fix::ChartTopic;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Fact, Role};
 
 rule! {
@@ -116,7 +116,7 @@ fn listens_on_pod_ip(redis: &Container) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ProbeMissing;
-    use crate::rules::replication_fixtures::master_discovering_sentinels_yaml;
+    use crate::rules::testing::replication_fixtures::master_discovering_sentinels_yaml;
     use crate::rules::testing::{advises, finds, passes, shows};
 
     #[test]

@@ -5,19 +5,19 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::kubernetes::Pointer;
-use crate::rules::applicability::Applicability;
-use crate::rules::chart_fix::ChartTopic;
-use crate::rules::context::Context;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::{Harm, ProbeSymptom};
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{MUTATE_OR_WARN, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::define::same_cause::SameCause;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::{Harm, ProbeSymptom};
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{MUTATE_OR_WARN, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::ModelRule;
-use crate::rules::same_cause::SameCause;
-use crate::rules::step::AdviceStep;
 use crate::workload::{InnerTimeout, Probe, Workload};
 
 /// The parameters, as a `RedisPolicy` writes them.

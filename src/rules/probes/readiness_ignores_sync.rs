@@ -1,17 +1,17 @@
 //! The rule that reports a replica which becomes ready before it has synced the master's data.
 
 use crate::kubernetes::{json, text_at};
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::lines;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::lines;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ProbeScript, Scene, runs_bitnami_probe_script};
-use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Fact, Topology, parse_tag_version_numbers};
 
 /// The shortest `minReadySeconds` that is taken to give a replica time to sync before a rollout continues.

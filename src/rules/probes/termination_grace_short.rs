@@ -1,16 +1,16 @@
 //! The rule that reports a termination grace period which ends before the server has shut down.
 
 use crate::kubernetes::json_member;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::{disk, size};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Fact, Persistence};
 
 const GRACE_PERIOD_FIELD: &str = "terminationGracePeriodSeconds";

@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Pointer, Quantity, array_at, json, scalar_to_string, text_at};
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{Scene, Tristate};
 use crate::workload::{
     Container, Fact, HELM_VALUES, IntendedEffect, MisplacedValue, Topology, UserReleaseValues,

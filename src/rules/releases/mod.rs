@@ -4,7 +4,7 @@ mod flux_variable_undefined;
 mod helm_value_ignored;
 mod password_regenerated;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The rules on Helm, Flux and Argo CD releases, in the order in which Plimsoll prints them.
 pub(crate) const RULES: &[Entry] = &[

@@ -1,10 +1,10 @@
 //! Fixes that add the directives which accompany a maxmemory: `save ""` and the limits on client output buffers.
 
 use super::lists::Scene;
-use crate::rules::applicability::Applicability;
-use crate::rules::context::{Context, Lifecycle};
-use crate::rules::directive::DirectiveValue;
-use crate::rules::fix::Fix;
+use crate::rules::advice::directive::DirectiveValue;
+use crate::rules::define::context::{Context, Lifecycle};
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::fix::Fix;
 use crate::rules::maxmemory::resilient::{OutputBufferClass, has_spare_memory_for_output_buffers};
 use crate::workload::Container;
 

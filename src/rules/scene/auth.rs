@@ -149,8 +149,8 @@ fn parse_port_or_default(written: ConfiguredValue, default: Port) -> Port {
 mod tests {
     use super::Tristate::{No, Unknown, Yes};
     use super::{Auth, Port};
-    use crate::rules::context::{Context, Lifecycle};
-    use crate::rules::door::Door;
+    use crate::rules::define::context::{Context, Lifecycle};
+    use crate::rules::define::door::Door;
     use crate::rules::maxmemory::derivation::Derivation;
     use crate::rules::scene::Scene;
     use crate::rules::testing::{Fixture, with_file};

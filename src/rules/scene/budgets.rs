@@ -6,8 +6,8 @@ use super::lists::Scene;
 use crate::kubernetes::{
     Kind, ObjectRef, Place, Pointer, find_controller_owner, json, selector_matches_labels, text_at,
 };
-use crate::rules::remedy::AdviceOption;
-use crate::rules::step::AdviceStep;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
 
 /// A PodDisruptionBudget that selects the workload's Pods.
 #[derive(Clone, Copy)]

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, array_at, may_be_same_namespace, text_at};
-use crate::rules::before::WorkloadBeforeChange;
+use crate::rules::scene::before::WorkloadBeforeChange;
 
 impl<'a> Scene<'a> {
     pub(crate) fn with_state_before_change(mut self, before: Option<WorkloadBeforeChange<'a>>) -> Self {

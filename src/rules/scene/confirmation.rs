@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{Lookup, ObjectRef, json, string_in_map, text_at};
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 
 pub(crate) const AOF_WRITTEN: &str = "plimsoll.dev/aof-written";
 

@@ -9,7 +9,7 @@ use super::mounts::find_mount_containing_path;
 use crate::kubernetes::{
     ObjectRef, array_at, json, may_be_same_namespace, strip_defaults_and_normalize_for_comparison, text_at,
 };
-use crate::rules::transition::Relocation;
+use crate::rules::scene::transition::Relocation;
 use crate::workload::{Container, Fact, clean_absolute_path, clean_path_in_volume, mount_path, path_below, sub_path};
 
 /// The keys of a `volumes` entry that are no persistent source: `name`, and the sources that are deleted with the Pod.

@@ -7,9 +7,9 @@ use super::answers::Tristate;
 use super::lists::Scene;
 use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
 use crate::operators::format_field_path;
-use crate::rules::fix::Fix;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::step::AdviceStep;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::finding::fix::Fix;
 use crate::workload::{Container, DragonflyFlags, Fact, split_repository_and_tag};
 
 /// The first Dragonfly release in which `--proactor_threads` takes precedence over the CPU limit.

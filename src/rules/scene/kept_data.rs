@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::lists::Scene;
 use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{array_at, json};
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 /// The volume sources whose files are not kept for the next Pod.

@@ -10,10 +10,10 @@ use super::script_text::ScriptText;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
 use crate::operators::Component;
 use crate::purpose::{KnownPurpose, RepositoryEvidence};
-use crate::rules::before::WorkloadBeforeChange;
-use crate::rules::context::Context;
-use crate::rules::door::Door;
+use crate::rules::define::context::Context;
+use crate::rules::define::door::Door;
 use crate::rules::maxmemory::headroom::Writes;
+use crate::rules::scene::before::WorkloadBeforeChange;
 use crate::workload::{Container, ImageAliases, RenderingFacts, Surroundings, Workload, depends_on_unknown_image};
 
 /// The context of a rule: one workload with the objects around it.

@@ -8,7 +8,7 @@ use super::lists::Scene;
 use crate::kubernetes::{
     ConfigMapOrSecretKeys, Lookup, ObjectRef, Place, Pointer, array_at, json, string_in_map, text_at,
 };
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 use crate::workload::{clean_absolute_path, item_path, mount_path, path_below, sub_path};
 
 /// A file that is mounted from a ConfigMap or a Secret.

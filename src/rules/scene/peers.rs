@@ -12,7 +12,7 @@ use super::lists::Scene;
 use super::replication::StartupRole;
 use crate::kubernetes::{ObjectRef, array_at, find_controller_owner, is_being_deleted, json, text_at};
 use crate::redis::has_placeholder;
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 use crate::workload::{Role, Topology, Workload, split_repository_and_tag};
 
 /// The maximum number of candidate workloads in a search that runs for most workloads. In a larger namespace, only

@@ -11,10 +11,10 @@ use crate::purpose::{
     ClientEvidence, KnownPurpose, PURPOSE, Purpose, PurposeSource, RepositoryEvidence, SettingNameHint,
     infer_purpose_from_server_labels,
 };
-use crate::rules::cost::MAXMEMORY_POLICY;
-use crate::rules::door::Door;
-use crate::rules::existing_data::has_no_maxmemory;
-use crate::rules::fix::Fix;
+use crate::rules::define::door::Door;
+use crate::rules::finding::cost::MAXMEMORY_POLICY;
+use crate::rules::finding::fix::Fix;
+use crate::rules::maxmemory::existing_data::has_no_maxmemory;
 use crate::workload::{Container, Setting};
 
 const HIDDEN_CLIENT: &str = "a client in another namespace";

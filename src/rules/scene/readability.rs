@@ -5,7 +5,7 @@ use super::scripts::CommandScope;
 use super::ways::{ConfiguredValue, StartVariant};
 use crate::kubernetes::array_at;
 use crate::redis::{Product, TagVersion, parse_image_version_if_publisher_is_known};
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 use crate::workload::{Container, Persistence, split_repository_and_tag};
 
 /// The first RDB format version that is specific to Valkey. Redis can't read this version or later ones.

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{RefusalCause, RefusedChange, list_changes_api_server_would_reject};
-use crate::rules::transition::{
+use crate::rules::scene::transition::{
     ApplyMode, DeployOptions, DeployTool, RefusedUpdateAction, Relocation, Teardown, TeardownCause, Transition,
 };
 

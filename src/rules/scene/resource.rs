@@ -4,7 +4,7 @@ use super::lists::Scene;
 use crate::kubernetes::{ObjectRef, Place};
 use crate::operators::{NoteKind, OperatorFeature, find_operator_of_resource};
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Identity, Severity};
+use crate::rules::finding::fix::{Fix, Identity, Severity};
 
 impl Scene<'_> {
     /// Returns the kind of the resource that an operator makes the workload from.

@@ -8,7 +8,7 @@ use super::lists::Scene;
 use super::refusals::RemovalCause;
 use super::replication::StartupRole;
 use crate::operators::OperatorFeature;
-use crate::rules::transition::PodReplacement;
+use crate::rules::scene::transition::PodReplacement;
 use crate::workload::{Claim, Strategy, Topology, VolumeSource};
 
 /// The reason why a change stops all Pods at once instead of one by one.

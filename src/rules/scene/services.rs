@@ -8,7 +8,7 @@ use super::lists::Scene;
 use crate::kubernetes::{
     Kind, Lookup, ObjectRef, array_at, is_exposed_outside_cluster, json, service_selects_labels, text_at,
 };
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 
 /// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
 /// `POD_INDEX`.

@@ -9,7 +9,7 @@ use super::service_names::strip_product_and_role_suffixes;
 use super::services::POD_NAME;
 use crate::kubernetes::{Kind, ObjectRef, array_at, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 
 /// Substrings of the label keys that controllers add to Pods.
 const CONTROLLER_LABEL_FRAGMENTS: [&str; 5] =

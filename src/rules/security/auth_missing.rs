@@ -1,18 +1,18 @@
 //! The rule `auth-missing`: a server accepts clients without a password.
 
 use crate::redis::is_official_image;
-use crate::rules::door::Door;
+use crate::rules::advice::lines;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::input::RequiredRuleInput;
-use crate::rules::lines;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{ConfiguredValue, EnvValue, Port, Scene, StartVariant, Tristate};
-use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Container, Topology};
 
 rule! {
@@ -247,7 +247,7 @@ fn diagnose_missing_password(scene: &Scene, server: &Container, variant: StartVa
 #[cfg(test)]
 mod tests {
     use super::AuthMissing;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_discovering_sentinels_yaml, master_or_replica_container_yaml, sentinel_workload_yaml,
         server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
     };

@@ -1,15 +1,15 @@
 //! The rule `dangerous-commands-open`: commands and settings that Redis 7 disables by default are open to every client.
 
-use crate::rules::context::Context;
+use crate::rules::advice::remedy::Suggestion;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::Suggestion;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::StartVariant;
-use crate::rules::step::AdviceStep;
 use crate::workload::Workload;
 
 rule! {

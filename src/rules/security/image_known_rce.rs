@@ -5,12 +5,12 @@ use crate::kubernetes::array_at;
 use crate::redis::{
     DATED_FACTS, Product, TagVersion, parse_image_version_if_publisher_is_known, parse_official_image_version,
 };
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, Tristate};
 use crate::workload::{Container, Topology, split_repository_and_tag};
 
@@ -214,8 +214,8 @@ fn has_password_and_restricted_ingress(scene: &Scene, server: &Container) -> boo
 #[cfg(test)]
 mod tests {
     use super::{DATED_FACTS, ImageKnownRce, Product};
-    use crate::rules::fix::Severity;
-    use crate::rules::rule::Described;
+    use crate::rules::define::rule::Described;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::{Fixture, advises, finds, passes};
 
     #[test]

@@ -1,13 +1,13 @@
 //! The rule `image-tag-mutable`: an image's tag, such as `latest`, may point to another release later.
 
 use crate::redis::{DATED_FACTS, has_placeholder};
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::{Workload, split_repository_and_tag};
 
 rule! {

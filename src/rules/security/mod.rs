@@ -7,7 +7,7 @@ mod image_known_rce;
 mod image_tag_mutable;
 mod password_in_plain_text;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The security rules, in the order in which every printed table lists them.
 pub(crate) const RULES: &[Entry] = &[

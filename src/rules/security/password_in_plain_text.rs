@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, iter_strings_at, json, text_at};
 use crate::redis::{Applied, Origin, PasswordForm, directive_name, is_password_placeholder, split_line};
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{ALSO_HERE, Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::NEW_PASSWORD_RISK;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{ALSO_HERE, Fix, Severity};
+use crate::rules::finding::remark::NEW_PASSWORD_RISK;
 use crate::rules::scene::{EnvValue, MountedFile, Scene, StartVariant};
 use crate::workload::{Container, Role};
 

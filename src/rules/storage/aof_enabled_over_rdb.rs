@@ -1,16 +1,16 @@
 //! Reports an update that turns on the append-only file for a server that has only RDB snapshots so far.
 
 use crate::kubernetes::{Place, Pointer};
-use crate::rules::before::ChangeHarm;
-use crate::rules::consent::{AOF_RULE, advise_annotation};
-use crate::rules::door::Door;
+use crate::rules::advice::lines::{build_aof_snippets, format_aof_confirmation};
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{Doors, FixSafety, Strongest};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::consent::{AOF_RULE, advise_annotation};
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety, Strongest};
-use crate::rules::lines::{build_aof_snippets, format_aof_confirmation};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::{AOF_WRITTEN, AofSwitch, Scene, StartVariant, StartupRole};
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
@@ -211,7 +211,7 @@ fn has_persistent_data_volume(server: &Container) -> bool {
 #[cfg(test)]
 mod tests {
     use super::AofEnabledOverRdb;
-    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::replication_fixtures::ON_CLAIM;
     use crate::rules::testing::{advises, finds, passes};
 
     const AOF: &str = "--appendonly, 'yes'";

@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ClientFacts, Kind, NamedClient, array_at, json, text_at};
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Fact, Persistence, VolumeSource};
 
 rule! {
@@ -122,7 +122,7 @@ fn may_cron_job_rewrite_aof(scene: &Scene, cron_job: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::AofNeverRewritten;
-    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::replication_fixtures::ON_CLAIM;
     use crate::rules::testing::{finds, passes};
 
     const NEVER: &str = "args: [--appendonly, 'yes', --auto-aof-rewrite-percentage, '0']";

@@ -4,12 +4,12 @@ use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{ClientRole, Kind, NamedClient, array_at, guess_client_role, text_at};
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{OFF, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Persistence, Topology, VolumeSource};
 

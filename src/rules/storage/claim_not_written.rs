@@ -1,12 +1,12 @@
 //! Reports a server whose data directory is on a claim although its persistence is turned off.
 
 use crate::purpose::Purpose;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
 
 rule! {

@@ -1,13 +1,13 @@
 //! Reports a server that writes snapshots or an append-only file to a memory-backed emptyDir.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Persistence, Workload};
 

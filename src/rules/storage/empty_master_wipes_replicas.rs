@@ -1,11 +1,11 @@
 //! Reports a master without persistence: it restarts empty, and its replicas then copy the empty data set.
 
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, DENY, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, DENY, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
 
 rule! {
@@ -99,7 +99,7 @@ impl SceneRule for EmptyMasterWipesReplicas {
 #[cfg(test)]
 mod tests {
     use super::EmptyMasterWipesReplicas;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         replica_workload_yaml, sentinel_workload_yaml, server_container_yaml, stateful_set_yaml,
         three_servers_with_sentinels_yaml,
     };

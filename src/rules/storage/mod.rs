@@ -16,7 +16,7 @@ pub(crate) mod storage_ephemeral;
 mod volume_not_ssd;
 pub(crate) mod volume_too_small;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The storage rules, in the order in which Plimsoll lists them in its output.
 pub(crate) const RULES: &[Entry] = &[

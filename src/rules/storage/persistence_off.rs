@@ -1,13 +1,13 @@
 //! Reports a server that writes neither snapshots nor an append-only file.
 
 use crate::purpose::KnownPurpose;
-use crate::rules::chart_fix::ChartTopic;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{OFF, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, StartVariant, StartupRole, has_persistence_disabled};
 
 rule! {
@@ -82,7 +82,7 @@ impl SceneRule for PersistenceOff {
 #[cfg(test)]
 mod tests {
     use super::PersistenceOff;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         replica_workload_yaml, server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
     };
     use crate::rules::testing::{finds, passes};

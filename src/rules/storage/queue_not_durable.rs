@@ -1,11 +1,11 @@
 //! Reports a server that is used as a job queue and loses jobs at a restart.
 
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::Persistence;
 

@@ -1,18 +1,18 @@
 //! Reports a server that has to save its data but can't write to its data directory.
 
-use crate::rules::context::Context;
-use crate::rules::directive::has_data_directory_on_no_volume;
-use crate::rules::fault::OutageCause;
+use crate::rules::advice::directive::has_data_directory_on_no_volume;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
 use crate::rules::scene::{Scene, has_persistence_disabled};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Obstacle, Persistence, Workload};
 
 rule! {

@@ -3,16 +3,16 @@
 use crate::kubernetes::json;
 use crate::purpose::Purpose;
 use crate::redis::{EMPTY_WORD, Server};
-use crate::rules::applicability::Applicability;
-use crate::rules::cost::FixSideEffect;
-use crate::rules::directive::{SAVE, has_data_directory_on_no_volume};
+use crate::rules::advice::directive::{SAVE, has_data_directory_on_no_volume};
+use crate::rules::define::info::{FixSafety, SettingGroup, Stage};
+use crate::rules::define::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::cost::FixSideEffect;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, SettingGroup, Stage};
-use crate::rules::profile::{MUTATE_OR_WARN, OFF, ProfileAction, Profiles};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Delivery, Persistence, Topology, VolumeSource};
 

@@ -6,13 +6,13 @@ use serde::Deserialize;
 use crate::kubernetes::{Pointer, string_in_map};
 use crate::operators::OperatorFeature;
 use crate::purpose::KnownPurpose;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::input::RequiredRuleInput;
-use crate::rules::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Fact, FactName, Persistence, Storage, VolumeSource, Workload};
 
@@ -217,7 +217,7 @@ fn find_ephemeral_storage(storage: &Storage) -> Option<EphemeralStorage<'_>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::storage::storage_ephemeral::StorageEphemeral;
     use crate::rules::testing::{Fixture, finds, passes, shows};
 

@@ -2,20 +2,20 @@
 
 use super::storage_ephemeral::StorageEphemeral;
 use crate::kubernetes::{Place, Quantity};
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::context::Context;
-use crate::rules::fault::OutageCause;
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, OFF, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::FixSafety;
 use crate::rules::maxmemory::disk::max_data_copies_on_disk;
 use crate::rules::maxmemory::size;
-use crate::rules::profile::{AUDIT, OFF, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
 rule! {

@@ -1,13 +1,13 @@
 //! Reports Redis Cluster nodes that can't find each other again after their Pods are replaced.
 
 use crate::operators::OperatorFeature;
-use crate::rules::fault::OutageCause;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, NodesConfFile, Scene, ScriptText, StartVariant};
 use crate::workload::Container;
 
@@ -143,7 +143,7 @@ fn announces_address_that_changes_with_pod(
 #[cfg(test)]
 mod tests {
     use super::ClusterLosesPeers;
-    use crate::rules::replication_fixtures::ON_CLAIM;
+    use crate::rules::testing::replication_fixtures::ON_CLAIM;
     use crate::rules::testing::{finds, passes};
 
     const POD_IP: &str = "env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]";

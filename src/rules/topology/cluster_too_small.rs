@@ -1,17 +1,17 @@
 //! Reports a Redis Cluster that has too few masters to agree on a failover.
 
 use crate::kubernetes::Pointer;
-use crate::rules::door::Door;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{Doors, FixSafety, Strongest};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety, Strongest};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::scene::{CommandScope, Scene};
-use crate::rules::step::AdviceStep;
 use crate::workload::Topology;
 
 rule! {
@@ -127,7 +127,9 @@ fn count_cluster_nodes_across_workloads(scene: &Scene, own_nodes: u64, required_
 #[cfg(test)]
 mod tests {
     use super::ClusterTooSmall;
-    use crate::rules::replication_fixtures::{repeat_as_old_and_new_object, server_container_yaml, stateful_set_yaml};
+    use crate::rules::testing::replication_fixtures::{
+        repeat_as_old_and_new_object, server_container_yaml, stateful_set_yaml,
+    };
     use crate::rules::testing::{finds, passes};
 
     fn shard(name: &str, nodes: u64) -> String {

@@ -1,15 +1,15 @@
 //! Reports a Deployment whose rolling update starts a new server while the old Pod still uses the same claim.
 
 use crate::kubernetes::{Place, Pointer};
-use crate::rules::context::Context;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
+use crate::rules::finding::fix::Severity;
 use crate::rules::topology::servers_share_claim::find_data_claim_shared_by_all_pods;
 use crate::workload::{Persistence, Strategy, VolumeSource, Workload};
 
@@ -154,7 +154,7 @@ fn suggest_recreate_strategy(workload: &Workload) -> AdviceOption {
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes, shows};
     use crate::rules::topology::deployment_shares_claim::DeploymentSharesClaim;
 

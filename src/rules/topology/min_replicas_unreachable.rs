@@ -1,17 +1,17 @@
 //! Reports a master whose `min-replicas-to-write` is not below the number of its replicas.
 
 use crate::kubernetes::Place;
-use crate::rules::fault::OutageCause;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{Doors, FixSafety, Strongest};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::gap::fraction_of;
-use crate::rules::info::{Doors, FixSafety, Strongest};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Fact, Topology};
 
 rule! {
@@ -152,8 +152,8 @@ fn count_replicas_of_master(scene: &Scene, min_replicas: u64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::MinReplicasUnreachable;
-    use crate::rules::fix::Severity;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::finding::fix::Severity;
+    use crate::rules::testing::replication_fixtures::{
         repeat_as_old_and_new_object, replica_workload_yaml, server_container_yaml, service_yaml, stateful_set_yaml,
         three_servers_with_sentinels_yaml,
     };

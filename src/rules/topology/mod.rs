@@ -23,7 +23,7 @@ pub(crate) mod servers_split_data;
 mod spread_missing;
 pub(crate) mod too_few_sentinels;
 
-use super::registry::Entry;
+use super::define::registry::Entry;
 
 /// The topology rules, in the order in which Plimsoll lists them in its output.
 pub(crate) const RULES: &[Entry] = &[

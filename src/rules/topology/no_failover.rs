@@ -1,12 +1,12 @@
 //! Reports a master without automatic failover by Sentinel or Redis Cluster.
 
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{OFF, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{OFF, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
 use crate::workload::Topology;
 
@@ -126,7 +126,7 @@ fn advise_failover_in_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
 #[cfg(test)]
 mod tests {
     use super::NoFailover;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_or_replica_container_yaml, repeat_as_old_and_new_object, replica_workload_yaml, script_container_yaml,
         sentinel_workload_yaml, server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
     };

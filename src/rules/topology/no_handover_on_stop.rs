@@ -1,16 +1,16 @@
 //! Reports a master under Sentinel whose Pod stops without first starting a failover to a replica.
 
 use crate::kubernetes::json;
-use crate::rules::chart_fix::ChartTopic;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::lines;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::lines;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene};
-use crate::rules::step::AdviceStep;
 use crate::workload::{ChartRelease, Topology};
 
 rule! {
@@ -171,7 +171,7 @@ fn may_fail_over_by_http_hook_or_signal_trap(scene: &Scene) -> bool {
 #[cfg(test)]
 mod tests {
     use super::NoHandoverOnStop;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         add_container_fields, master_or_replica_container_yaml, sentinel_container_yaml, sentinel_workload_yaml,
         stateful_set_yaml, three_servers_with_sentinels_yaml,
     };

@@ -1,16 +1,16 @@
 //! Reports a master under Sentinel whose replicas all have `replica-priority 0`, so that none can be promoted.
 
 use crate::kubernetes::Place;
-use crate::rules::fault::OutageCause;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fault::OutageCause;
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::{Scene, StartVariant, StartupRole};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Topology, Workload};
 
 rule! {
@@ -135,7 +135,7 @@ fn find_place_of_replica_priority_zero(workload: &Workload) -> Option<Place> {
 #[cfg(test)]
 mod tests {
     use super::NoPromotableReplica;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_or_replica_container_yaml, replica_workload_yaml, sentinel_container_yaml, sentinel_workload_yaml,
         server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
     };

@@ -1,15 +1,15 @@
 //! Reports a StatefulSet with `OrderedReady` whose first Pod can become ready only after the later Pods have started.
 
 use crate::kubernetes::{Pointer, text_at};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::Severity;
-use crate::rules::harm::Harm;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, MountedFile, Scene, runs_bitnami_probe_script};
-use crate::rules::step::AdviceStep;
 use crate::workload::{Container, Probe, Role, Topology};
 
 rule! {

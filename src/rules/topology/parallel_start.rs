@@ -1,14 +1,14 @@
 //! Reports a StatefulSet whose Pods start in parallel, so that each may find no master and become one itself.
 
 use crate::kubernetes::{Pointer, text_at};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::{CommandScope, Scene, StartupRole};
-use crate::rules::step::AdviceStep;
 
 rule! {
     /// Pods that elect their master by script start in parallel
@@ -99,7 +99,7 @@ fn may_every_pod_start_as_master(scene: &Scene) -> bool {
 #[cfg(test)]
 mod tests {
     use super::ParallelStart;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_or_replica_container_yaml, script_container_yaml, sentinel_container_yaml, server_container_yaml,
         stateful_set_yaml,
     };

@@ -1,14 +1,14 @@
 //! Reports a PodDisruptionBudget that allows more simultaneous evictions than the Redis topology can survive.
 
-use crate::rules::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{RequiredHelmValue, Sentinels, Topology, Workload};
 
 rule! {

@@ -1,12 +1,12 @@
 //! Reports a PodDisruptionBudget that never allows an eviction, and so blocks node drains.
 
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::Severity;
 use crate::rules::scene::{DisruptionBudget, Scene};
 
 rule! {

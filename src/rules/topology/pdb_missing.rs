@@ -2,14 +2,14 @@
 
 use crate::kubernetes::Pointer;
 use crate::operators::OperatorFeature;
-use crate::rules::context::Context;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
-use crate::rules::step::AdviceStep;
+use crate::rules::finding::fix::Severity;
 use crate::workload::Workload;
 
 rule! {

@@ -1,18 +1,18 @@
 //! Reports a Sentinel quorum that is unreachable, needs every Sentinel, or is below a majority.
 
 use super::too_few_sentinels::TooFewSentinels;
-use crate::rules::context::Context;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{FixSafety, Strongest};
+use crate::rules::define::input::RequiredRuleInput;
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::define::same_cause::SameCause;
 use crate::rules::finding::Finding;
-use crate::rules::fix::Severity;
-use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::input::RequiredRuleInput;
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
-use crate::rules::same_cause::SameCause;
-use crate::rules::sentinel_set::likely_has_sentinels_elsewhere;
-use crate::rules::step::AdviceStep;
+use crate::rules::finding::fix::Severity;
+use crate::rules::scene::sentinel_set::likely_has_sentinels_elsewhere;
 use crate::workload::{FactName, Setting, Workload};
 
 rule! {
@@ -165,7 +165,7 @@ fn suggest_majority_quorum(workload: &Workload, quorum: &Setting<u64>, sentinel_
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::{Fixture, finds, passes};
     use crate::rules::topology::quorum_not_majority::QuorumNotMajority;
     use crate::rules::topology::too_few_sentinels::TooFewSentinels;

@@ -2,12 +2,12 @@
 
 use crate::kubernetes::Place;
 use crate::redis::has_placeholder;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartVariant};
 use crate::workload::{Container, Role, Topology};
 
@@ -173,7 +173,7 @@ fn is_new_name_unknown_to_sentinels_in_workload(scene: &Scene, renamed: &Renamed
 #[cfg(test)]
 mod tests {
     use super::RenamedCommandBreaksFailover;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_or_replica_container_yaml, replica_workload_yaml, script_container_yaml, sentinel_workload_yaml,
         server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,
     };

@@ -1,12 +1,12 @@
 //! Reports Sentinels that get a new id and address with each new Pod, so that the other Sentinels count them twice.
 
+use crate::rules::advice::lines;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::lines;
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, StartVariant};
 use crate::workload::{Container, Role, split_repository_and_tag};
 
@@ -125,7 +125,7 @@ fn is_image_older_than_redis_7(image: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::SentinelIdentityLost;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         ON_CLAIM, add_container_fields, sentinel_container_yaml, sentinel_workload_yaml, stateful_set_yaml,
     };
     use crate::rules::testing::{finds, passes};

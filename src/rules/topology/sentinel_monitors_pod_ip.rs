@@ -3,13 +3,13 @@
 use std::net::Ipv4Addr;
 
 use crate::kubernetes::{Kind, json};
+use crate::rules::define::info::{Doors, FixSafety};
+use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::WRONG_MASTER_RISK;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{Doors, FixSafety};
-use crate::rules::profile::{Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::WRONG_MASTER_RISK;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, Scene, ScriptText, is_headless};
 use crate::workload::Role;
 

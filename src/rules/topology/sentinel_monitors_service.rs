@@ -1,13 +1,13 @@
 //! Reports Sentinels that monitor a Service which balances connections over several Pods.
 
 use crate::kubernetes::text_at;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::WRONG_MASTER_RISK;
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::WRONG_MASTER_RISK;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{Scene, count_pods, is_headless};
 use crate::workload::Role;
 
@@ -134,7 +134,7 @@ impl SceneRule for SentinelMonitorsService {
 #[cfg(test)]
 mod tests {
     use super::SentinelMonitorsService;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         master_or_replica_container_yaml, sentinel_container_yaml, service_yaml, stateful_set_yaml,
     };
     use crate::rules::testing::{finds, passes};

@@ -1,12 +1,12 @@
 //! Reports several servers that write their data files into the same folder of one volume.
 
-use crate::rules::context::Context;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{FixSafety, Strongest};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
 use crate::workload::{Config, Container, Persistence, Volume, VolumeSource, Workload};
 
 /// The Redis directives that set the names of the RDB file, the AOF file and the AOF folder.

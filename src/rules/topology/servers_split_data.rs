@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Pointer, text_at};
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::info::{FixSafety, Strongest};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Strongest};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::{CommandScope, Scene, is_headless};
-use crate::rules::step::AdviceStep;
 use crate::workload::Topology;
 
 rule! {
@@ -128,7 +128,7 @@ fn is_service_load_balancing_ports(scene: &Scene, service: &Value, ports: &[u16]
 #[cfg(test)]
 mod tests {
     use super::ServersSplitData;
-    use crate::rules::replication_fixtures::{
+    use crate::rules::testing::replication_fixtures::{
         add_container_fields, master_or_replica_container_yaml, script_container_yaml, server_container_yaml,
         service_yaml, stateful_set_yaml,
     };

@@ -4,16 +4,16 @@ use serde_json::Value;
 
 use crate::kubernetes::{array_at, text_at};
 use crate::operators::OperatorFeature;
-use crate::rules::chart_fix::ChartTopic;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::advice::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
+use crate::rules::define::harm::Harm;
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{AUDIT, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::harm::Harm;
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{AUDIT, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::scene::Scene;
-use crate::rules::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
 
 const PREFERRED: &str = "/affinity/podAntiAffinity/preferredDuringSchedulingIgnoredDuringExecution";
 const REQUIRED: &str = "/affinity/podAntiAffinity/requiredDuringSchedulingIgnoredDuringExecution";

@@ -1,15 +1,15 @@
 //! Reports a master that fewer than three Sentinels monitor, too few to keep a majority if one is lost.
 
 use crate::kubernetes::Pointer;
-use crate::rules::context::Context;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::info::{FixSafety, Stage, Strongest};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage, Strongest};
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::ModelRule;
-use crate::rules::sentinel_set::{MIN_SENTINELS, likely_has_sentinels_elsewhere};
-use crate::rules::step::AdviceStep;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::scene::sentinel_set::{MIN_SENTINELS, likely_has_sentinels_elsewhere};
 use crate::workload::{Role, Workload};
 
 rule! {

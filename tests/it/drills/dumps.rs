@@ -153,7 +153,7 @@ fn check_rejects_fail_on_outage_and_rbac_grants_logs_only_with_the_flag() {
 fn each_cause_has_advice_in_the_manual_or_in_the_table_of_messages() {
     let messages = include_str!("../../../src/diagnosis/last_words.toml").replace('-', "");
     let page = include_str!("../../../docs/troubleshooting.md").replace('-', "");
-    let source = include_str!("../../../src/rules/fault.rs").to_lowercase();
+    let source = include_str!("../../../src/rules/finding/fault.rs").to_lowercase();
     let faults: Vec<&str> = source.lines().filter_map(|line| line.trim().strip_suffix(',')).collect();
     assert!(faults.len() > 40);
     for fault in faults {

@@ -8,20 +8,20 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer};
-use crate::rules::applicability::Applicability;
-use crate::rules::context::Context;
-use crate::rules::cost::FixSideEffect;
-use crate::rules::door::Door;
+use crate::rules::advice::remedy::AdviceOption;
+use crate::rules::advice::step::AdviceStep;
+use crate::rules::define::context::Context;
+use crate::rules::define::door::Door;
+use crate::rules::define::info::{FixSafety, Stage};
+use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::{FixSafety, Stage};
-use crate::rules::profile::{ProfileAction, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::remark::ViolationRemark;
-use crate::rules::remedy::AdviceOption;
-use crate::rules::rule::ModelRule;
+use crate::rules::finding::applicability::Applicability;
+use crate::rules::finding::cost::FixSideEffect;
+use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::finding::remark::ViolationRemark;
 use crate::rules::scene::Scene;
-use crate::rules::step::AdviceStep;
 use crate::workload::{GoverningService, Service, Topology, Workload};
 
 const MAKE_HEADLESS: &str = "make it headless: clusterIP None";
@@ -300,7 +300,7 @@ fn propose_switch_to_other_headless_service(governing: &GoverningService, fallba
 #[cfg(test)]
 mod tests {
     use super::GoverningServiceNotHeadless;
-    use crate::rules::fix::Severity;
+    use crate::rules::finding::fix::Severity;
     use crate::rules::testing::Fixture;
 
     fn severity_for_args(args: &str) -> Severity {

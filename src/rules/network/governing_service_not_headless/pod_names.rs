@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::ClientRole;
-use crate::rules::door::Door;
+use crate::rules::define::door::Door;
 use crate::rules::scene::{Scene, StartVariant};
 use crate::workload::Topology;
 

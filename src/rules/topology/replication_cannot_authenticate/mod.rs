@@ -4,14 +4,14 @@ use std::cell::OnceCell;
 
 use crate::kubernetes::Place;
 use crate::redis::{AclDenial, has_placeholder};
-use crate::rules::chart_fix::ChartTopic;
-use crate::rules::fault;
+use crate::rules::advice::chart_fix::ChartTopic;
+use crate::rules::define::info::FixSafety;
+use crate::rules::define::profile::{DENY, Profiles, WARN};
+use crate::rules::define::registry::rule;
+use crate::rules::define::rule::SceneRule;
+use crate::rules::finding::fault;
+use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::fix::{Fix, Severity};
-use crate::rules::info::FixSafety;
-use crate::rules::profile::{DENY, Profiles, WARN};
-use crate::rules::registry::rule;
-use crate::rules::rule::SceneRule;
 use crate::rules::scene::{CommandScope, ConfiguredValue, LoginRefusal, Scene, StartVariant, StartupRole, Tristate};
 use crate::workload::{ChartRelease, Config, Container, Role, Topology};
 

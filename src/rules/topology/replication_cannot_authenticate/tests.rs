@@ -1,7 +1,7 @@
 //! Tests of the rule `replication-cannot-authenticate`.
 
 use super::ReplicationCannotAuthenticate;
-use crate::rules::replication_fixtures::{
+use crate::rules::testing::replication_fixtures::{
     add_container_fields, master_discovering_sentinels_yaml, master_or_replica_container_yaml,
     repeat_as_old_and_new_object, replica_workload_yaml, sentinel_container_yaml, sentinel_workload_yaml,
     server_container_yaml, stateful_set_yaml, three_servers_with_sentinels_yaml,

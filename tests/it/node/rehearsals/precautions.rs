@@ -1,4 +1,4 @@
-//! One rehearsal for each step that advice may begin with. A test in src/rules/precaution.rs looks for the words in `says`.
+//! One rehearsal for each step that advice may begin with. A test in src/rules/advice/precaution.rs looks for the words in `says`.
 
 use serde_json::{Value, json};
 
