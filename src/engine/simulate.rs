@@ -69,7 +69,7 @@ impl Outcome {
         let owned = ownership::owned_values(old);
         let mut adoptable = BTreeSet::new();
         for finding in withheld {
-            let mut assessment = Assessment::new(policy, finding.into());
+            let mut assessment = Assessment::new(policy, finding);
             assessment.mark_fix_as_safe();
             assessment.withhold_if_delivery_forbidden(&owned);
             if assessment.should_apply_fix(policies) {
