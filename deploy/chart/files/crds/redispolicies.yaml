@@ -186,7 +186,7 @@ spec:
                 type: object
                 properties:
                   derive:
-                    description: "The way it is derived. `resilient` gives (limit - 12Mi) / 2.1, or / 1.6 where the server never forks, and limits the output buffers of replicas and subscribers with it. ratio: The ratio of the memory limit. headroom: What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio. resilient: What leaves room for a fork under any writes, never above the ratio. The output buffers of replicas and subscribers are limited with it."
+                    description: "The way it is derived. `resilient` gives (limit - 12Mi) / 2.1, or / 1.6 where the server never forks, and limits the buffers of replicas and clients with it. ratio: The ratio of the memory limit. headroom: What is left of the memory limit after fragmentation, a fork and the replica buffers, never above the ratio. resilient: What leaves room for a fork under any writes, never above the ratio. The buffers of replicas and clients are limited with it."
                     type: string
                     enum:
                     - ratio
@@ -331,6 +331,9 @@ spec:
                   subscriber-buffer-not-sized:
                     description: A subscriber's output buffer is not sized to a small memory limit
                     x-kubernetes-preserve-unknown-fields: true
+                  total-buffer-not-sized:
+                    description: The total of the clients' buffers is not sized to the memory limit
+                    x-kubernetes-preserve-unknown-fields: true
                   cache-never-evicts:
                     description: A cache has no eviction policy
                     x-kubernetes-preserve-unknown-fields: true
@@ -390,6 +393,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   service-mixes-roles:
                     description: A Service selects the master and its replicas alike
+                    x-kubernetes-preserve-unknown-fields: true
+                  service-selects-other-pods:
+                    description: A Service for Redis also selects Pods that run no server
                     x-kubernetes-preserve-unknown-fields: true
                   cluster-not-reachable-by-pod:
                     description: Cluster clients are redirected to addresses that they can't reach
