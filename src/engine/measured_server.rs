@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::adoption::takes_adopted_maxmemory;
-use super::bound::find_maxmemory_and_limit;
+use super::bound::find_maxmemory;
 use crate::kubernetes::{Lookup, ObjectRef, Seen, array_at, text_at};
 use crate::patch::ownership;
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -127,9 +127,7 @@ impl<'a> MeasuredServer<'a> {
     /// A maxmemory from the template proves nothing: the rollout that wrote it withheld the limit, perhaps over more data.
     fn has_adopted_maxmemory_in_spec(&self, pod: &Value, surroundings: Surroundings) -> bool {
         let name = &self.server.name;
-        let bytes = read_start_maxmemory(pod).or_else(|| {
-            find_maxmemory_and_limit(surroundings.read_draft(pod).as_deref(), name).map(|(bytes, _)| bytes)
-        });
+        let bytes = read_start_maxmemory(pod).or_else(|| find_maxmemory(surroundings.read_draft(pod).as_deref(), name));
         takes_adopted_maxmemory(self.server, self.stored)
             && bytes.is_some_and(|bytes| Some(bytes) <= self.measurement.highest_maxmemory_set(name))
     }

@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use super::adoption::takes_adopted_maxmemory;
-use super::bound::find_maxmemory_and_limit;
+use super::bound::find_maxmemory;
 use super::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
 use super::request::intent::is_opted_out;
 use super::request::kind::RequestKind;
@@ -115,10 +115,8 @@ fn find_autoscaler<'r>(review: &'r Review, container: &Container) -> Option<Memo
 }
 
 fn find_running_maxmemory(review: &Review, pod: &Workload, server: &Container) -> Option<u64> {
-    match find_maxmemory_and_limit(Some(pod), &server.name) {
-        Some((configured, _)) => Some(configured),
-        None => Measurement::read_if_adopted(find_workload(review)?)?.highest_maxmemory_set(&server.name),
-    }
+    find_maxmemory(Some(pod), &server.name)
+        .or_else(|| Measurement::read_if_adopted(find_workload(review)?)?.highest_maxmemory_set(&server.name))
 }
 
 fn set_amount(pod: &mut Value, server: &Container, path: &str, amount: Value) {

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::assessment::Assessment;
 use super::assessor::Assessor;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::measured_server::MeasuredServer;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::request::intent::is_opted_out;
@@ -79,7 +79,7 @@ impl Assessor<'_, '_> {
             let maxmemory = measurement.highest_maxmemory_set(&server.name).unwrap_or(derived);
             // The record is out of date once the server has run under a limit, or under a higher maxmemory.
             let had_limit = old.servers().any(|old| old.name == server.name && old.memory.most_bytes().is_some());
-            let had_more = find_maxmemory_and_limit(Some(old), &server.name).is_some_and(|(old, _)| old > maxmemory);
+            let had_more = find_maxmemory(Some(old), &server.name).is_some_and(|old| old > maxmemory);
             if had_limit || (had_more && has_no_maxmemory(server)) {
                 continue;
             }

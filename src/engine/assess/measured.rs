@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::assessor::Assessor;
-use crate::engine::bound::{Measured, find_maxmemory_and_limit};
+use crate::engine::bound::{Measured, find_maxmemory};
 use crate::engine::resource::ComponentModel;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::patch::ownership;
@@ -78,7 +78,7 @@ impl Assessor<'_, '_> {
     fn is_first_maxmemory(&self, component: &ComponentModel, container: &str) -> bool {
         !self.is_new_workload()
             && !self.history.stored.is_some_and(|stored| stored.mark.owned_values().contains(container, MAXMEMORY))
-            && find_maxmemory_and_limit(self.history.find_old(component), container).is_none()
+            && find_maxmemory(self.history.find_old(component), container).is_none()
     }
 
     /// Reads the measurement from `resource`, or else from the stored object, because `kubectl replace` drops the

@@ -21,7 +21,7 @@ mod tests;
 pub(crate) use self::choice::{Bound, Choice, KEPT, Measured, Reason, Risks, Source, Vetoes};
 use self::fit::fit;
 pub(crate) use self::live::{FieldValue, Running, pace, refit_kept_field};
-pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory_and_limit};
+pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory};
 
 /// The first line that applies gives the value. A veto then withholds it, whatever its source.
 ///

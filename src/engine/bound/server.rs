@@ -109,15 +109,17 @@ impl Earlier {
         Some(Self { bytes: entry.maxmemory_bytes()?, limit: entry.limit_bytes(), formula: entry.derive.clone() })
     }
 
+    pub(crate) fn find(workload: &Workload, container: &str) -> Option<Self> {
+        Self::from_server(workload.servers().find(|server| server.name == container)?)
+    }
+
     pub(crate) fn from_server(server: &Container) -> Option<Self> {
         let bytes = server.config.as_ref()?.maxmemory.value()?.value;
         (bytes > 0).then(|| Self { bytes, limit: server.memory.limit_bytes(), formula: None })
     }
 }
 
-/// Returns the maxmemory and the memory limit of the named server; `None` if it has no known maxmemory.
-pub(crate) fn find_maxmemory_and_limit(workload: Option<&Workload>, container: &str) -> Option<(u64, Option<u64>)> {
-    let Earlier { bytes, limit, .. } =
-        Earlier::from_server(workload?.servers().find(|server| server.name == container)?)?;
-    Some((bytes, limit))
+/// Returns the maxmemory of the named server; `None` if it has no known maxmemory.
+pub(crate) fn find_maxmemory(workload: Option<&Workload>, container: &str) -> Option<u64> {
+    Some(Earlier::find(workload?, container)?.bytes)
 }

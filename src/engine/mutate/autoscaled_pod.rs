@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 use crate::engine::adoption::read_enforced_adoption;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::capacity::namespace::does_namespace_admit_raised_pod;
 use crate::engine::capacity::scheduling::find_vertical_pod_autoscaler;
 use crate::engine::request::intent::is_opted_out;
@@ -83,10 +83,7 @@ impl NewPod<'_> {
             Some(entry) => entry.maxmemory_bytes()?,
             None if self.policies.effective_mode_of_policy(self.policy) != Mode::Enforce => return None,
             None if is_opted_out(self.owner) => return None,
-            None => match self.find_adopted_maxmemory(server) {
-                Some(adopted) => adopted,
-                None => find_maxmemory_and_limit(Some(self.model), &server.name)?.0,
-            },
+            None => self.find_adopted_maxmemory(server).or_else(|| find_maxmemory(Some(self.model), &server.name))?,
         };
         let needed = self.policy.derivation.smallest_limit_for_server(self.model, server, maxmemory);
         let earlier = self.find_template_limit(server).or_else(|| owned?.limit_bytes()).or_else(|| {
@@ -100,7 +97,7 @@ impl NewPod<'_> {
     fn find_adopted_maxmemory(&self, server: &Container) -> Option<u64> {
         let adoption = read_enforced_adoption(self.policies, self.policy, self.owner)?;
         let template = self.review.surroundings.read_draft(self.controller()?);
-        match find_maxmemory_and_limit(template.as_deref(), &server.name) {
+        match find_maxmemory(template.as_deref(), &server.name) {
             Some(_) => None,
             None => adoption.highest_maxmemory_set(&server.name),
         }

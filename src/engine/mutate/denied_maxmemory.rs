@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::owned::RolloutContext;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
-use crate::engine::bound::{Occasion, choose, find_maxmemory_and_limit};
+use crate::engine::bound::{Occasion, choose, find_maxmemory};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::request::review::Review;
 use crate::patch::ownership::{Record, Rollout};
@@ -74,8 +74,8 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(context: &RolloutContext, r
         let kept = size::format_redis_size(bytes);
         // The error is ignored, because a directive that can't be written also fails the check below.
         let _ = patch::add_and_record_directive((&mut object, &mut mark), &model, &key, &kept, derived.as_ref());
-        let effective = find_maxmemory_and_limit(surroundings.read_draft(&object).as_deref(), &server.name);
-        if effective.is_some_and(|(effective, _)| effective == bytes) {
+        let effective = find_maxmemory(surroundings.read_draft(&object).as_deref(), &server.name);
+        if effective == Some(bytes) {
             (rollout.object, rollout.mark) = (object, mark);
             warnings.extend(format_overridden_maxmemory_warning(&assessment, server, &kept));
         }

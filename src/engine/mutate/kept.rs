@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::default_limit::keep_limit_range_default_limits;
 use super::owned::{RolloutContext, add_directive, is_owned_directive_no_longer_needed, received_and_stored_objects};
 use super::unread_config::restore_directives_if_config_unreadable;
-use crate::engine::bound::{Occasion, choose, find_maxmemory_and_limit};
+use crate::engine::bound::{Occasion, choose, find_maxmemory};
 use crate::engine::request::intent::is_opted_out;
 use crate::kubernetes::is_kruise_in_place_update;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, Rollout};
@@ -47,7 +47,7 @@ pub(super) fn keep_owned_values(mut context: RolloutContext, rollout: &mut Rollo
         rollout.release_ownership(|key| releasable.contains_key(key) && revision.ran_without_setting(key));
     }
     rollout.restore_owned_fields(context.rollback_revision, &|container| {
-        Some(find_maxmemory_and_limit(model_without_owned.as_deref(), container)?.0)
+        find_maxmemory(model_without_owned.as_deref(), container)
     });
     restore_directives_if_config_unreadable(&context, rollout);
     restore_directives(&context, rollout)

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::engine::assess::assessment::{Assessment, FieldWrite};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
-use crate::engine::bound::{FieldValue, Running, find_maxmemory_and_limit, pace};
+use crate::engine::bound::{FieldValue, Running, find_maxmemory, pace};
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_components_reading_field};
 use crate::kubernetes::{Lookup, ObjectRef, quote_for_shell};
@@ -162,8 +162,8 @@ impl Assessor<'_, '_> {
         let mut highest = None;
         for (_, component) in &old {
             let server = &component.operator_generated_redis_server()?.name;
-            let bytes = match (find_maxmemory_and_limit(Some(&component.model), server), &adoption) {
-                (Some((bytes, _)), _) => bytes,
+            let bytes = match (find_maxmemory(Some(&component.model), server), &adoption) {
+                (Some(bytes), _) => bytes,
                 (None, Some(adoption)) if adoption.data.contains_key(server) => {
                     adoption.highest_maxmemory_set(server).unwrap_or(wanted)
                 }

@@ -1,7 +1,7 @@
 //! Warns of an update that lowers a maxmemory, whether Plimsoll or the user wrote the value.
 
 use super::ratchet::component_at_last_rollout;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
@@ -68,10 +68,8 @@ fn read_maxmemory_from_config_or_mark(
     component: &ComponentModel,
     server: &Container,
 ) -> Option<u64> {
-    match find_maxmemory_and_limit(Some(&component.model), &server.name) {
-        Some((bytes, _)) => Some(bytes),
-        None => Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes),
-    }
+    find_maxmemory(Some(&component.model), &server.name)
+        .or_else(|| Some(mark.owned.owned_values().maxmemory(&server.name)?.bytes))
 }
 
 /// Describes what a server does when its data exceeds its maxmemory.

@@ -8,7 +8,7 @@
 use serde_json::Value;
 
 use super::ratchet::component_at_last_rollout;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource};
@@ -79,7 +79,7 @@ fn list_dropped_owned_values(policies: &Policies, review: &Review) -> Vec<String
     let old = at_rollout.as_ref().or(review.old.first()).map(|old| &*old.model);
     let mut dropped = Vec::new();
     for (key, entry) in content.listed.entries {
-        let had_maxmemory = key.path == MAXMEMORY && find_maxmemory_and_limit(old, &key.container).is_some();
+        let had_maxmemory = key.path == MAXMEMORY && find_maxmemory(old, &key.container).is_some();
         let was_there = stored.all_mark_entries().entries.contains_key(&key) || had_maxmemory;
         let marked = new.all_mark_entries().entries.get(&key);
         let is_dropped = if !owned.entries.contains_key(&key) {

@@ -8,7 +8,7 @@ use super::bad_config_map::is_in_reviewed_config_map;
 use super::ratchet::RequestFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::{Scope, findings_for_unreferenced_object};
 use crate::engine::history::{ComparisonBase, History};
@@ -177,7 +177,7 @@ pub(super) fn warn_of_edits_overridden_by_owned_values(policies: &Policies, revi
             let is_denied = unfit.iter().any(|assessment| {
                 assessment.finding.subject == key.container && is_denied_by_policy(policies, assessment)
             });
-            let lacks_maxmemory = find_maxmemory_and_limit(new.as_deref(), &key.container).is_none();
+            let lacks_maxmemory = find_maxmemory(new.as_deref(), &key.container).is_none();
             warnings.push(if key.path == MAXMEMORY && (is_denied || lacks_maxmemory) {
                 format!(
                     "{kind}/{name} keeps Plimsoll's maxmemory {} until this ConfigMap has one that fits its limit",

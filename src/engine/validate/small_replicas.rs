@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::engine::assess::assessment::Assessment;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::Earlier;
 use crate::engine::message::warning::format_brief_warnings;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
@@ -118,9 +118,9 @@ fn check_replica<'p>(
 }
 
 fn gets_more_memory(old: &Workload, new: &Workload) -> bool {
-    new.servers().any(|server| {
-        find_maxmemory_and_limit(Some(new), &server.name) > find_maxmemory_and_limit(Some(old), &server.name)
-    })
+    let memory =
+        |workload: &Workload, name: &str| Earlier::find(workload, name).map(|found| (found.bytes, found.limit));
+    new.servers().any(|server| memory(new, &server.name) > memory(old, &server.name))
 }
 
 fn common_prefix_length(first: &str, second: &str) -> usize {

@@ -9,7 +9,7 @@ use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
 use crate::engine::adoption::find_adopted_maxmemory;
-use crate::engine::bound::find_maxmemory_and_limit;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
@@ -129,7 +129,7 @@ fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -
                 component_at_last_rollout(review).filter(|_| !have_same_pod_template(stored, &request.object));
             let Some(old) = at_rollout.as_ref().or(find_component(&review.old, component.name())) else { continue };
             let Some(old_server) = old.model.servers().find(|old| old.name == server.name) else { continue };
-            let written = find_maxmemory_and_limit(Some(&old.model), &server.name).map(|(bytes, _)| bytes);
+            let written = find_maxmemory(Some(&old.model), &server.name);
             let Some(before) = written.or_else(|| find_adopted_maxmemory(policies, policy, stored, old_server)) else {
                 continue;
             };
@@ -155,7 +155,7 @@ fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
     for related in review.related.iter().filter(|related| related.workload.operator.is_none()) {
         let Some(server) = related.workload.servers().find(|server| has_no_maxmemory(server)) else { continue };
         let before = review.surroundings.with(&inventory).read_workload(&related.object);
-        if find_maxmemory_and_limit(before.as_deref(), &server.name).is_some() {
+        if find_maxmemory(before.as_deref(), &server.name).is_some() {
             let workload = &related.workload.object;
             messages.push(vec![
                 format!("{} loses its maxmemory at its next restart, unless a rollout gives it one", workload.name),
