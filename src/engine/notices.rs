@@ -85,7 +85,7 @@ fn find_findings_tied_to_added_directives<'v>(new_values_mark: &Mark, verdict: &
     for judged in &verdict.judged {
         let directive = rules::entry(&judged.finding.rule).and_then(|entry| entry.info.reported_with);
         let is_added = new_values_mark.entries.keys().any(|key| directive == Some(key.path.as_str()));
-        if is_added && judged.action == Action::Audit && judged.suppressed_by.is_none() {
+        if is_added && judged.counts_as(Action::Audit) {
             findings.push(&judged.finding);
         }
     }

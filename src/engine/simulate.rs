@@ -225,6 +225,5 @@ fn awaits_adoption(finding: &Finding) -> bool {
 
 /// Returns the ids of the rules that have an unsuppressed finding with `action`.
 fn list_rules_with_action(judged: &[Judged], action: Action) -> BTreeSet<String> {
-    let counted = judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none());
-    counted.map(|judged| judged.finding.rule.to_string()).collect()
+    judged.iter().filter(|judged| judged.counts_as(action)).map(|judged| judged.finding.rule.to_string()).collect()
 }

@@ -138,8 +138,13 @@ impl Judged {
         Self { finding: self.finding.into_plain_text(), ..self }
     }
 
+    /// Returns true if the finding has `action`, and nothing suppresses it.
+    pub(crate) fn counts_as(&self, action: Action) -> bool {
+        self.action == action && self.suppressed_by.is_none()
+    }
+
     pub(crate) fn is_denied(&self) -> bool {
-        self.action == Action::Deny && self.suppressed_by.is_none()
+        self.counts_as(Action::Deny)
     }
 
     /// Returns the action that `--fail-on` compares with its threshold.

@@ -111,9 +111,7 @@ pub(super) fn select_findings_with_action<'j>(
     review: &Review,
 ) -> Vec<&'j Finding> {
     let mut selected: Vec<&Finding> = Vec::new();
-    for Judged { finding, .. } in
-        judged.iter().filter(|judged| judged.action == action && judged.suppressed_by.is_none())
-    {
+    for Judged { finding, .. } in judged.iter().filter(|judged| judged.counts_as(action)) {
         // Components that share a field would report the same finding twice.
         if review.new.len() < 2 || !selected.iter().any(|other| is_duplicate_finding(finding, other)) {
             selected.push(finding);

@@ -32,9 +32,8 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
     let mut warnings = Vec::new();
     let mut simulated_count = 0;
     for RelatedWorkload { workload, object } in &review.related {
-        let reported = judged
-            .iter()
-            .filter(|judged| judged.finding.workload == workload.object && is_unsuppressed_warning(judged));
+        let reported =
+            judged.iter().filter(|judged| judged.finding.workload == workload.object && judged.counts_as(Action::Warn));
         let rules: BTreeSet<&str> = reported.map(|judged| judged.finding.rule.as_str()).collect();
         if rules.is_empty() || json::left_after(object, MAX_WORKLOAD_BYTES).is_none() {
             continue;
@@ -78,10 +77,6 @@ fn is_maxmemory_too_high_rule(rule: &str) -> bool {
 
 fn is_maxmemory_missing_rule(rule: &str) -> bool {
     rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
-}
-
-fn is_unsuppressed_warning(judged: &Judged) -> bool {
-    judged.action == Action::Warn && judged.suppressed_by.is_none()
 }
 
 fn predicts_failed_start(rule: &str) -> bool {

@@ -9,7 +9,7 @@ use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, quote_for_shell, to_printable_line};
 use crate::patch::ownership::Record;
-use crate::policy::{Action, Policies};
+use crate::policy::Policies;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::{ExternalSetting, Workload};
 
@@ -27,7 +27,7 @@ pub(super) fn explain_config_map_changed_since_rollout(
         return None;
     }
     let config_maps = list_existing_config_maps(review, old);
-    let denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+    let denied = judged.iter().filter(|judged| judged.is_denied());
     let places: Vec<&ObjectRef> = denied.map(|judged| &judged.finding.at.object).collect();
     let blamed: BTreeSet<&ObjectRef> = config_maps.iter().copied().filter(|name| places.contains(name)).collect();
     let record = Record::from_mark(&stored.mark.content);
@@ -60,7 +60,7 @@ pub(super) fn explain_half_applied_helm_release(review: &Review, judged: &[Judge
     if review.kind != RequestKind::Workload || review.request.old.is_none() {
         return None;
     }
-    let mut denied = judged.iter().filter(|judged| judged.action == Action::Deny && judged.suppressed_by.is_none());
+    let mut denied = judged.iter().filter(|judged| judged.is_denied());
     let config_map = &denied.find(|judged| judged.finding.at.object.kind == "ConfigMap")?.finding.at.object;
     Some(to_printable_line(&format!(
         "ConfigMap {} stays stored despite this denial. If this release changed it, the release is half applied: correct it \
