@@ -34,7 +34,7 @@ pub(super) fn decide_review_and_add_receipt(
     let mut verdict = planned::decide_mutation_and_store_plan(policies, review, object_as_sent);
     if kind == RequestKind::Workload
         && !verdict.warnings.is_empty()
-        && let Some(patched) = apply_patch(object_as_sent, &verdict)
+        && let Some(patched) = verdict.apply_to(object_as_sent).map(Arc::new)
     {
         let request = Request { object: plan::expand_plan_if_present(&patched), ..request.clone() };
         let options = ReviewOptions { scope: Scope::Denying, now, is_dry_run, client, prior: PriorSource::Inventory };
@@ -48,7 +48,7 @@ pub(super) fn decide_review_and_add_receipt(
     if !needs_receipt || verdict.patch.is_empty() || !stored.has_mark() {
         return verdict;
     }
-    let Some(mut object) = apply_patch(object_as_sent, &verdict) else { return verdict };
+    let Some(mut object) = verdict.apply_to(object_as_sent).map(Arc::new) else { return verdict };
     write_receipt(stored, &mut object, runs_redis);
     if let Some(operator) = operator
         && !copies_mark_to_pod_templates(operator, stored.object)
@@ -85,12 +85,6 @@ fn write_receipt(stored: MarkedObject, patched: &mut Arc<Value>, runs_redis: boo
     } else if is_new_receipt {
         content.write_to_object(Arc::make_mut(patched));
     }
-}
-
-fn apply_patch(object: &Value, mutation: &Verdict) -> Option<Arc<Value>> {
-    let mut patched = object.clone();
-    json_patch::patch(&mut patched, &mutation.patch).ok()?;
-    Some(Arc::new(patched))
 }
 
 /// Fits the warnings of a mutation to the answer that the patched object will get.

@@ -133,10 +133,9 @@ pub(super) fn decide_mutation_and_store_plan(policies: &Policies, review: Review
     let may_stay_unchanged =
         review.needs_lookups_to_detect_redis() || (before.is_none() && !(is_enforced && has_plan(sent)));
     let mut verdict = review.decide(policies);
-    let mut mutated = Value::clone(&request.object);
-    if verdict.unsettled || json_patch::patch(&mut mutated, &verdict.patch).is_err() {
+    let (false, Some(mutated)) = (verdict.unsettled, verdict.apply_to(&request.object)) else {
         return Verdict { unsettled: true, ..Verdict::default() };
-    }
+    };
     let with_previous_plan =
         before.as_deref().and_then(|before| plan::move_owned_values_into_previous_plan(&mutated, sent, before));
     let stored = match (with_previous_plan, before.as_deref()) {

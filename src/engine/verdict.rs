@@ -81,6 +81,13 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Returns `object` with the patch applied; `None` if the patch fails.
+    pub(super) fn apply_to(&self, object: &Value) -> Option<Value> {
+        let mut patched = object.clone();
+        json_patch::patch(&mut patched, &self.patch).ok()?;
+        Some(patched)
+    }
+
     /// Returns the annotations for the API server's audit log, with the rules whose fixes the patch has.
     pub(crate) fn audit_annotations_with_fixes(&self) -> BTreeMap<String, String> {
         let mut annotations = self.audit_annotations.clone();

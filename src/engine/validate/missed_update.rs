@@ -13,7 +13,6 @@ use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_m
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::options::{CachedReads, PriorSource};
 use crate::engine::request::review::Review;
-use crate::engine::verdict::Verdict;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::ResourceOperator;
 use crate::patch::ownership::receipt::has_valid_receipt;
@@ -133,8 +132,9 @@ fn list_dropped_operator_fields(policies: &Policies, review: &Review, operator: 
 /// Returns the object under review as the mutating webhook would patch it; `None` if the patch is empty.
 fn recompute_mutated_object(policies: &Policies, review: &Review) -> Option<Value> {
     let cached = CachedReads { marks: Some(review.marks.clone()), ..CachedReads::default() };
-    let mutation = review.repeat_as_mutation(review.request, review.client, PriorSource::Inventory, cached);
-    apply_patch(&review.request.object, &mutation.decide(policies))
+    let verdict =
+        review.repeat_as_mutation(review.request, review.client, PriorSource::Inventory, cached).decide(policies);
+    if verdict.patch.is_empty() { None } else { verdict.apply_to(&review.request.object) }
 }
 
 /// Returns true if an update changes the Pod template or the mark of a marked workload, without proof that the update
@@ -172,19 +172,9 @@ fn list_dropped_config_map_directives(policies: &Policies, review: &Review) -> V
     if request.old.as_deref().is_none_or(|stored| patch::list_lines_in_mark(stored).is_empty()) {
         return Vec::new();
     }
-    let Some(mutated) = apply_patch(&request.object, &patch_config_map(policies, review)) else { return Vec::new() };
+    let Some(mutated) = patch_config_map(policies, review).apply_to(&request.object) else { return Vec::new() };
     let present = patch::lines(&request.object);
     let mut dropped: Vec<String> = patch::lines(&mutated).into_iter().map(|line| line.name).collect();
     dropped.retain(|name| present.iter().all(|line| line.name != *name));
     dropped
-}
-
-/// Returns `object` with the patch of `mutation` applied; `None` if the patch is empty or fails.
-fn apply_patch(object: &Value, mutation: &Verdict) -> Option<Value> {
-    if mutation.patch.is_empty() {
-        return None;
-    }
-    let mut object = object.clone();
-    json_patch::patch(&mut object, &mutation.patch).ok()?;
-    Some(object)
 }
