@@ -36,13 +36,12 @@ pub(crate) struct Outcome {
 impl Outcome {
     /// Returns true if `directive` was missing and the mutation added it.
     pub(crate) fn has_added_directive(&self, directive: &str) -> bool {
-        any_rule_reports_missing_directive(&self.patched, directive)
+        self.patched.iter().any(|rule| rules::rule_adds_directive(rule, directive))
     }
 
     /// Returns true if a warning or a denial reports that `directive` is still missing.
     pub(crate) fn still_lacks_directive(&self, directive: &str) -> bool {
-        any_rule_reports_missing_directive(&self.warned, directive)
-            || any_rule_reports_missing_directive(&self.denied, directive)
+        self.warned.union(&self.denied).any(|rule| rules::rule_adds_directive(rule, directive))
     }
 
     /// Returns true if maxmemory would still be missing after the fixes of `further_rules`.
@@ -78,12 +77,6 @@ impl Outcome {
         }
         if self.denied.is_subset(&adoptable) { adoptable.into_iter().collect() } else { Vec::new() }
     }
-}
-
-/// Returns true if any rule in `rule_ids` reports that `directive` is missing.
-fn any_rule_reports_missing_directive(rule_ids: &BTreeSet<String>, directive: &str) -> bool {
-    let mut entries = rule_ids.iter().filter_map(|id| rules::entry(id));
-    entries.any(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// Simulates creating `object`, or updating `old` to `object`.

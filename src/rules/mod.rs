@@ -162,7 +162,12 @@ pub fn entry(id_or_alias: &str) -> Option<&'static Entry> {
 }
 
 pub(crate) fn rule_adds_maxmemory(rule_id: &str) -> bool {
-    entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some("maxmemory"))
+    rule_adds_directive(rule_id, "maxmemory")
+}
+
+/// Returns true if the rule reports that `directive` is missing, and its fix adds it.
+pub(crate) fn rule_adds_directive(rule_id: &str, directive: &str) -> bool {
+    entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some(directive))
 }
 
 /// The sort key for lists of findings. The most urgent finding has the lowest value and comes first.

@@ -12,7 +12,7 @@ use crate::engine::verdict::{Judged, Verdict};
 use crate::patch;
 use crate::policy::{Action, Mode, Policies};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, Edit, Finding, FixSideEffect, MAXMEMORY_POLICY, ViolationRemark};
+use crate::rules::{Edit, Finding, FixSideEffect, MAXMEMORY_POLICY, ViolationRemark, rule_adds_directive};
 
 /// Returns the verdict for a mutation. A simulation gets no warnings, because no user reads them.
 pub(crate) fn build_verdict_for_mutation(policies: &Policies, review: &Review, mutation: Mutation) -> Verdict {
@@ -60,16 +60,14 @@ fn drop_duplicate_refuses_writes_cost(fixed: &mut [Finding], unfixed: &[Assessme
             covered_containers.push(assessment.finding.subject.clone());
         }
     }
-    for finding in fixed.iter().filter(|finding| is_from_rule_that_adds_directive(finding, MAXMEMORY_POLICY)) {
+    for finding in fixed.iter().filter(|finding| rule_adds_directive(&finding.rule, MAXMEMORY_POLICY)) {
         // The list of changes doesn't explain what `noeviction` does, so the cost must stay there.
         if !finding.remarks.iter().any(is_refuses_writes_cost) {
             covered_containers.push(finding.subject.clone());
         }
     }
     for finding in fixed.iter_mut().filter(|finding| covered_containers.contains(&finding.subject)) {
-        if is_from_rule_that_adds_directive(finding, MAXMEMORY)
-            || is_from_rule_that_adds_directive(finding, MAXMEMORY_POLICY)
-        {
+        if rule_adds_directive(&finding.rule, MAXMEMORY) || rule_adds_directive(&finding.rule, MAXMEMORY_POLICY) {
             finding.remarks.retain(|remark| !is_refuses_writes_cost(remark));
         }
     }
@@ -101,16 +99,12 @@ fn update_maxmemory_in_default_limit_cost(fixed: &mut [Finding]) {
     }
 }
 
-fn is_from_rule_that_adds_directive(fixed: &Finding, directive: &str) -> bool {
-    rules::entry(&fixed.rule).is_some_and(|entry| entry.info.adds_directive == Some(directive))
-}
-
 /// Returns true if `fixed` adds the directive that makes the finding `unfixed` relevant, in the same container.
 fn is_made_relevant_by_fix(unfixed: &Assessment, fixed: &Finding) -> bool {
     unfixed.finding.subject == fixed.subject
         && unfixed
             .directive_that_makes_finding_relevant()
-            .is_some_and(|directive| is_from_rule_that_adds_directive(fixed, directive))
+            .is_some_and(|directive| rule_adds_directive(&fixed.rule, directive))
 }
 
 /// Returns true if the mutation warns of `unfixed`: an applied fix makes the finding relevant, the policy only audits

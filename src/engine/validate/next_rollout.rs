@@ -13,8 +13,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, RESTARTED_AT_ANNOTATION, json};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies};
-use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{self, Harm, SettingGroup, setting_group_of_rule};
+use crate::rules::{self, Harm, SettingGroup, rule_adds_maxmemory, setting_group_of_rule};
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_SIMULATED_WORKLOADS: usize = 8;
@@ -55,7 +54,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
             "will be denied"
         };
         // `helm rollback` sends the old ConfigMap first, and a rollback gets only what its revision ran with.
-        let may_be_rollback = review.request.old.is_some() && rules.iter().any(|rule| is_maxmemory_missing_rule(rule));
+        let may_be_rollback = review.request.old.is_some() && rules.iter().any(|rule| rule_adds_maxmemory(rule));
         let fixed = if may_be_rollback { "fixes it, unless it is a rollback" } else { "fixes it" };
         for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, fixed)] {
             let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
@@ -63,7 +62,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {consequence}", matching.join(", ")));
             }
         }
-        if rules.iter().any(|rule| outcome.denied.contains(*rule) || is_maxmemory_missing_rule(rule)) {
+        if rules.iter().any(|rule| outcome.denied.contains(*rule) || rule_adds_maxmemory(rule)) {
             warnings
                 .push(format!("any Pod of {kind}/{name} that restarts loads this ConfigMap, even without a rollout"));
         }
@@ -73,10 +72,6 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
 
 fn is_maxmemory_too_high_rule(rule: &str) -> bool {
     setting_group_of_rule(rule) == Some(SettingGroup::MaxmemoryValue)
-}
-
-fn is_maxmemory_missing_rule(rule: &str) -> bool {
-    rules::entry(rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY))
 }
 
 fn predicts_failed_start(rule: &str) -> bool {
