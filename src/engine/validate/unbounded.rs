@@ -20,36 +20,31 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::patch::ownership::have_same_pod_template;
 use crate::policy::{Action, Mode, Policies, Policy};
-use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, SettingGroup, has_no_maxmemory, setting_group_of_rule};
+use crate::rules::maxmemory::size;
+use crate::rules::{ADOPT, Finding, SettingGroup, has_no_maxmemory, rule_adds_maxmemory, setting_group_of_rule};
 
 pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     let policy = review.policy_of_workload_or_namespace(policies);
     if policies.effective_mode_of_policy(policy) == Mode::Observe {
         return Vec::new();
     }
-    let mut messages =
-        Vec::from_iter(describe_risk_after_pruning(review, &select_findings_with_action(judged, Action::Warn, review)));
+    let warned = select_findings_with_action(judged, Action::Warn, review);
+    let mut messages = Vec::from_iter(describe_risk_after_pruning(review, &warned));
     messages.extend(describe_lost_bounds(policies, policy, review));
     messages.extend(describe_unplaced_maxmemory(policies, policy, review));
     messages.extend(describe_overriding_maxmemory(policies, policy, review));
     messages.extend(describe_bounds_lost_with_config_map(review));
-    messages.extend(describe_new_server_without_limit(review, judged));
+    messages.extend(describe_new_server_without_limit(review, &warned));
     // Under `warn` the Pods of a new workload are not looked up, so their being unknown is no sign of data.
     let skipped_pods = policies.effective_mode_of_policy(policy) == Mode::Warn && review.prior.may_have_unknown_pods;
-    if messages.is_empty() && !review.new.is_empty() && !skipped_pods && warns_of_missing_maxmemory(review, judged) {
+    let lacks_maxmemory = warned.iter().any(|finding| rule_adds_maxmemory(&finding.rule));
+    if messages.is_empty() && !review.new.is_empty() && !skipped_pods && lacks_maxmemory {
         messages.extend(describe_unbounded_data(review));
         messages.extend(describe_adoption_before_rollout(policies, policy, review));
     }
     messages.extend(describe_raise_above_start_value(policy, review));
     messages.extend(describe_unknown_images(policies, review));
     messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
-}
-
-fn warns_of_missing_maxmemory(review: &Review, judged: &[Judged]) -> bool {
-    select_findings_with_action(judged, Action::Warn, review)
-        .iter()
-        .any(|finding| rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY)))
 }
 
 fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &Review) -> Vec<Vec<String>> {
@@ -61,14 +56,13 @@ fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &
 }
 
 /// Describes a new server that gets no default limit, because its own maxmemory is unknown and may be higher.
-fn describe_new_server_without_limit(review: &Review, judged: &[Judged]) -> Option<Vec<String>> {
+fn describe_new_server_without_limit(review: &Review, warned: &[&Finding]) -> Option<Vec<String>> {
     let new = review.new.first().filter(|_| review.kind == RequestKind::Workload && review.request.old.is_none())?;
     let server = new.model.servers().find(|server| {
         server.memory.most_bytes().is_none()
             && server.config.as_ref().is_some_and(|config| config.maxmemory.is_unknown())
     })?;
-    let mut warned = select_findings_with_action(judged, Action::Warn, review).into_iter();
-    let lacks_limit = warned.any(|finding| {
+    let lacks_limit = warned.iter().any(|finding| {
         finding.subject == server.name && setting_group_of_rule(&finding.rule) == Some(SettingGroup::Limit)
     });
     lacks_limit.then(|| {
