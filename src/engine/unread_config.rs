@@ -78,3 +78,8 @@ pub(super) fn format_arguments(workload: &ObjectRef) -> String {
     let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
     format!("{name} -n {}", quote_for_shell(&workload.namespace))
 }
+
+/// Formats the command that bounds a running workload at once.
+pub(super) fn format_adopt_command(workload: &ObjectRef) -> String {
+    format!("`plimsoll adopt {} --live-secrets --apply --now`", format_arguments(workload))
+}

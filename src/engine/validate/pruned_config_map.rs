@@ -5,7 +5,7 @@ use super::ratchet::component_at_last_rollout;
 use crate::engine::message::warning::object_name_or_kind;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
-use crate::engine::unread_config::format_arguments;
+use crate::engine::unread_config::format_adopt_command;
 use crate::kubernetes::to_printable_line;
 use crate::rules::{self, ChangeHarm, Finding, has_no_maxmemory};
 
@@ -46,10 +46,7 @@ pub(super) fn describe_risk_after_pruning(review: &Review, warned: &[&Finding]) 
         vec![
             format!("{name} has no maxmemory now, and can be OOMKilled"),
             format!("its old ConfigMap {names} is gone, and may have set one"),
-            format!(
-                "once it runs, bound it with `plimsoll adopt {} --live-secrets --apply --now`",
-                format_arguments(target)
-            ),
+            format!("once it runs, bound it with {}", format_adopt_command(target)),
         ]
     })
 }

@@ -15,7 +15,7 @@ use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::find_component;
-use crate::engine::unread_config::{format_arguments, list_overriding_maxmemory};
+use crate::engine::unread_config::{format_adopt_command, format_arguments, list_overriding_maxmemory};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::patch::ownership::have_same_pod_template;
@@ -90,10 +90,7 @@ fn describe_unbounded_data(review: &Review) -> Option<Vec<String>> {
     let target = &review.request.target;
     Some(vec![
         format!("{} may hold data, so it stays without a maxmemory and can be OOMKilled", object_name_or_kind(target)),
-        format!(
-            "once it runs, bound it with `plimsoll adopt {} --live-secrets --apply --now`",
-            format_arguments(target)
-        ),
+        format!("once it runs, bound it with {}", format_adopt_command(target)),
     ])
 }
 
@@ -153,10 +150,7 @@ fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
             let workload = &related.workload.object;
             messages.push(vec![
                 format!("{} loses its maxmemory at its next restart, unless a rollout gives it one", workload.name),
-                format!(
-                    "then bound it again with `plimsoll adopt {} --live-secrets --apply --now`",
-                    format_arguments(workload)
-                ),
+                format!("then bound it again with {}", format_adopt_command(workload)),
             ]);
         }
     }
@@ -166,7 +160,7 @@ fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
 fn describe_loss(review: &Review, maxmemory: u64) -> Vec<String> {
     let request = review.request;
     let (name, maxmemory) = (object_name_or_kind(&request.target), size::format_redis_size(maxmemory));
-    let adopt = format!("`plimsoll adopt {} --live-secrets --apply --now`", format_arguments(&request.target));
+    let adopt = format_adopt_command(&request.target);
     let way_back = match string_in_map(&request.object, "/metadata/annotations", ADOPT) {
         _ if review.operator.is_some() => format!("write `maxmemory {maxmemory}` into it to bound it again"),
         _ if is_opted_out(&request.object) => format!("to bound it again, remove {OPT_OUT} and run {adopt}"),
