@@ -6,7 +6,7 @@ use super::assessment::Assessment;
 use super::assessor::Assessor;
 use crate::engine::bound::find_maxmemory;
 use crate::engine::measured_server::MeasuredServer;
-use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
+use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::unread_config::format_arguments;
@@ -54,7 +54,7 @@ impl Assessor<'_, '_> {
                     ),
                     "a server that holds more than its maxmemory evicts keys or refuses writes".to_owned(),
                 ];
-                return pack_items_into_warnings("Plimsoll", clauses, "; ", "");
+                return pack_clauses_into_warnings("Plimsoll", clauses);
             }
         }
         Vec::new()

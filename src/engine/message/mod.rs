@@ -108,10 +108,7 @@ fn truncate_to_warning_length(text: &str) -> String {
     if text.len() <= MAX_WARNING_LENGTH {
         return text.to_owned();
     }
-    let mut end = MAX_WARNING_LENGTH - MORE.len();
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
+    let end = text.floor_char_boundary(MAX_WARNING_LENGTH - MORE.len());
     format!("{}{MORE}", text.get(..end).unwrap_or_default())
 }
 

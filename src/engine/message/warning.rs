@@ -54,8 +54,8 @@ fn format_shortened_warnings(finding: &mut Finding, list_clauses: &dyn Fn(&Findi
     warnings
 }
 
-/// Joins clauses into as few warnings as possible. Each warning begins with the rule id.
-fn pack_clauses_into_warnings(prefix: &str, clauses: Vec<String>) -> Vec<String> {
+/// Joins clauses into as few warnings as possible. Each warning begins with `prefix`.
+pub(crate) fn pack_clauses_into_warnings(prefix: &str, clauses: Vec<String>) -> Vec<String> {
     pack_items_into_warnings(prefix, clauses, "; ", "")
 }
 

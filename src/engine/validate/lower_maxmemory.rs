@@ -2,7 +2,7 @@
 
 use super::ratchet::component_at_last_rollout;
 use crate::engine::bound::find_maxmemory;
-use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
+use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
@@ -50,12 +50,8 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                     ),
                     "the earlier manifest restores maxmemory".to_owned(),
                 ];
-                warnings.extend(pack_items_into_warnings(
-                    &format!("cost: {}", object_name_or_kind(&request.target)),
-                    clauses,
-                    "; ",
-                    "",
-                ));
+                let opening = format!("cost: {}", object_name_or_kind(&request.target));
+                warnings.extend(pack_clauses_into_warnings(&opening, clauses));
             }
         }
     }

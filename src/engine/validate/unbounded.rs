@@ -10,7 +10,7 @@ use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
 use crate::engine::adoption::find_adopted_maxmemory;
 use crate::engine::bound::find_maxmemory;
-use crate::engine::message::warning::{object_name_or_kind, pack_items_into_warnings};
+use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
@@ -44,7 +44,7 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     }
     messages.extend(describe_raise_above_start_value(policy, review));
     messages.extend(describe_unknown_images(policies, review));
-    messages.into_iter().flat_map(|clauses| pack_items_into_warnings("Plimsoll", clauses, "; ", "")).collect()
+    messages.into_iter().flat_map(|clauses| pack_clauses_into_warnings("Plimsoll", clauses)).collect()
 }
 
 fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &Review) -> Vec<Vec<String>> {
