@@ -22,13 +22,8 @@ use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT};
 const MAX_FINDINGS_IN_DENIAL: usize = 50;
 
 /// Builds the verdict on a request.
-pub(super) fn build_verdict(
-    judged: Vec<Judged>,
-    mut warnings: Vec<String>,
-    denial: &DenialFormatter,
-    policies: &Policies,
-) -> Verdict {
-    let review = denial.review;
+pub(super) fn build_verdict(judged: Vec<Judged>, mut warnings: Vec<String>, denial: &DenialFormatter) -> Verdict {
+    let DenialFormatter { policies, review, .. } = *denial;
     let denied = select_findings_with_action(&judged, Action::Deny, review);
     let unapplied =
         if denied.is_empty() { UnappliedFixes::default() } else { UnappliedFixes::for_review(policies, review) };
@@ -50,7 +45,7 @@ pub(super) fn build_verdict(
         let stored_config = explain_denial_after_pruning(review)
             .or_else(|| explain_config_map_changed_since_rollout(policies, review, &judged));
         lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
-        lines.extend(format_exception_command(&judged, review, policies));
+        lines.extend(format_exception_command(&denied, review, policies));
     }
     Verdict {
         denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
@@ -85,8 +80,7 @@ pub(super) fn is_caused_by(finding: &Finding, cause: &Finding) -> bool {
 }
 
 /// Returns the last line of a denial: the command that creates an exception for the denied rules.
-fn format_exception_command(judged: &[Judged], review: &Review, policies: &Policies) -> Option<String> {
-    let denied = select_findings_with_action(judged, Action::Deny, review);
+fn format_exception_command(denied: &[&Finding], review: &Review, policies: &Policies) -> Option<String> {
     let workload = &denied.first()?.workload;
     let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
     let policy = review.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&workload.namespace)));

@@ -94,10 +94,9 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
             format!("Any Pod of {kind}/{name} that restarts would load this maxmemory, even without a rollout. {FIT_LIMIT_ADVICE}")
         });
     }
-    if review.client == Client::LoneEdit {
-        return lines.iter().map(|line| to_printable_line(line)).collect();
-    }
-    if let Some(reader) = review.related.iter().find(|related| has_checksum_in_pod_template(&related.object)) {
+    if review.client != Client::LoneEdit
+        && let Some(reader) = review.related.iter().find(|related| has_checksum_in_pod_template(&related.object))
+    {
         let ObjectRef { kind, name, .. } = &reader.workload.object;
         lines.push(format!(
             "{kind}/{name} has a checksum in its Pod template. If this release changes it, the Pods restart anyway with the \

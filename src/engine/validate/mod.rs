@@ -124,7 +124,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         warnings.extend(finding_warnings.into_iter().chain(trailing_warnings));
     }
     let denial = DenialFormatter { policies, review, quotes: &quotes };
-    let mut verdict = build_verdict(judged, warnings, &denial, policies);
+    let mut verdict = build_verdict(judged, warnings, &denial);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());
