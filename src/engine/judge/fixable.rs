@@ -101,13 +101,10 @@ pub(crate) fn list_fixable_findings(
         .values
         .and_then(|values| OperatorChartMessages::for_resource(object, provenance.parent_chart, Some(values)));
     with_assessor_outside_admission(policies, resource, inventory, |assessor| {
-        let chart = ChartMessages::for_resource(
-            &Assessor { rendering: provenance.rendering, ..assessor },
-            resource,
-            provenance.parent_chart,
-        );
+        let assessor = Assessor { rendering: provenance.rendering, ..assessor };
+        let chart = ChartMessages::for_resource(&assessor, resource, provenance.parent_chart);
         let assess = |scope| {
-            let mut assessments = Assessor { scope, rendering: provenance.rendering, ..assessor }.assess(resource);
+            let mut assessments = Assessor { scope, ..assessor }.assess(resource);
             assessments.retain(|assessment| {
                 is_enabled_and_not_suppressed(policies, assessment, object)
                     && provenance.find_ignore_setting(&assessment.finding.rule).is_none()

@@ -36,23 +36,14 @@ pub(crate) fn judge_component(
     resource_component: ResourceComponent,
     inventory: &dyn Inventory,
 ) -> Vec<Judged> {
-    let mut findings = match resource_component.component {
+    let ResourceComponent { resource, component, workload, owner_relation, provenance } = resource_component;
+    let mut findings = match component {
         Some(component) => judge_operator_component(policies, resource_component, component, inventory),
-        None => judge_plain_workload(
-            policies,
-            resource_component.workload,
-            resource_component.resource,
-            inventory,
-            &resource_component.provenance,
-        ),
+        None => judge_plain_workload(policies, workload, resource, inventory, &provenance),
     };
-    findings.retain(|finding| resource_component.owner_relation.should_report_rule(&finding.finding.rule));
-    for mut unused in suppress_findings_and_report_unused_ignores(
-        &mut findings,
-        resource_component.workload,
-        resource_component.resource,
-    ) {
-        if let Some(component) = resource_component.component {
+    findings.retain(|finding| owner_relation.should_report_rule(&finding.finding.rule));
+    for mut unused in suppress_findings_and_report_unused_ignores(&mut findings, workload, resource) {
+        if let Some(component) = component {
             if component.is_twin {
                 break;
             }
@@ -62,7 +53,7 @@ pub(crate) fn judge_component(
         findings.push(Judged::new(unused, Action::Audit, None));
     }
     for finding in &mut findings {
-        resource_component.provenance.suppress_if_ignored(finding);
+        provenance.suppress_if_ignored(finding);
     }
     findings
 }

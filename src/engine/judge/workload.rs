@@ -73,8 +73,12 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
             continue;
         }
         let unapplied = explain_unapplied_fix(assessor, &assessment, action, object, provenance);
-        if let Some(chart) = &chart {
-            rewrite_as_helm_values(chart, &mut assessment, action);
+        match &chart {
+            Some(chart) if action == Action::Mutate => {
+                chart.rewrite_applied_fix_as_helm_values(&mut assessment.finding);
+            }
+            Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding),
+            None => {}
         }
         if let Some(chart) = &operator_chart {
             chart.rewrite(&mut assessment.finding);
@@ -118,14 +122,6 @@ fn mark_fix_unsafe_if_over_capacity(finding: &mut Finding) {
     finding.remarks.push(ViolationRemark::FixAssumption(format!("if the namespace has room: {reason}")));
     if fix.applicability == Applicability::Safe {
         fix.applicability = Applicability::Unsafe;
-    }
-}
-
-fn rewrite_as_helm_values(chart: &ChartMessages, assessment: &mut Assessment, action: Action) {
-    if action == Action::Mutate {
-        chart.rewrite_applied_fix_as_helm_values(&mut assessment.finding);
-    } else {
-        chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding);
     }
 }
 
