@@ -14,6 +14,7 @@ use crate::engine::request::review::Review;
 use crate::engine::resize::may_be_resize_by_autoscaler;
 use crate::engine::verdict::Operation;
 use crate::policy::{Action, OnRecovery, Replaces};
+use crate::rules::Finding;
 
 /// Returns the policy's action, limited by the kind of request and by the ratchet. A ConfigMap, Service or claim gets
 /// `Off` for a finding that its workloads already had before the request.
@@ -87,4 +88,12 @@ fn policy_action_or_fallback(assessment: &Assessment) -> Action {
     }
     let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces) && assessment.has_safe_fix();
     if replaces && policy.replaces == Replaces::Deny { Action::Deny } else { otherwise }
+}
+
+pub(super) fn select_denied_findings(assessments: Vec<Assessment>) -> Vec<Finding> {
+    assessments
+        .into_iter()
+        .filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny)
+        .map(Assessment::into_finding)
+        .collect()
 }

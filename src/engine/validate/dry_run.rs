@@ -7,8 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::action::action_for_unfixed_finding;
-use crate::engine::assess::assessment::Assessment;
+use super::action::select_denied_findings;
 use crate::engine::assess::assessor::{Assessor, CapacityCheck, OwnedValueSource};
 use crate::engine::history::History;
 use crate::engine::request::kind::RequestKind;
@@ -104,14 +103,6 @@ fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec
 fn without_tag_and_digest(image: &str) -> &str {
     let image = image.split('@').next().unwrap_or(image);
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
-}
-
-fn select_denied_findings(assessments: Vec<Assessment>) -> Vec<Finding> {
-    assessments
-        .into_iter()
-        .filter(|assessment| action_for_unfixed_finding(assessment) == Action::Deny)
-        .map(Assessment::into_finding)
-        .collect()
 }
 
 /// Returns an inventory in which every object is unknown. Only the absence of LimitRanges stays known, because

@@ -77,11 +77,10 @@ pub(super) fn collect_findings_of_related_workloads<'a>(
         replace_maxmemory_fixes_with_advice(review, &mut assessments);
         findings.current.extend(assessments);
         let prior_components = Vec::from_iter(before.read_workload(object).map(ComponentModel::from_plain_workload));
-        let prior_assessments =
-            Assessor { surroundings: before, ..assessor }.assess(Resource { object, components: &prior_components });
+        let prior = Resource { object, components: &prior_components };
+        let prior_assessments = Assessor { surroundings: before, ..assessor }.assess(prior);
         findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
         if review.kind == RequestKind::ConfigMap && workload.operator.is_none() {
-            let prior = Resource { object, components: &prior_components };
             add_findings_of_config_map_edit(review, &assessor, before, [prior, resource], &mut findings);
         }
     }

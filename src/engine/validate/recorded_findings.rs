@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::action::action_for_unfixed_finding;
+use super::action::select_denied_findings;
 use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::history::History;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, string_in_map};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
-use crate::policy::{Action, Policies, Policy, Target};
+use crate::policy::{Policies, Policy, Target};
 use crate::purpose::PURPOSE;
 use crate::rules::{self, Finding, may_expose_workload_externally};
 use crate::workload::{FactName, Workload};
@@ -42,12 +42,8 @@ pub(crate) fn list_denied_findings_for_record(
         history: History::running(),
         ..Assessor::new(policies, review.surroundings)
     };
-    let mut denied = Vec::new();
-    for assessment in assessor.assess_workload(object, model) {
-        if action_for_unfixed_finding(&assessment) == Action::Deny {
-            denied.push(format_recorded_finding_id(&assessment.finding));
-        }
-    }
+    let findings = select_denied_findings(assessor.assess_workload(object, model));
+    let denied = findings.iter().map(format_recorded_finding_id).collect();
     let services = digest_services_exposing_workload(review, object, model)
         .unwrap_or_else(|| digest_governing_service(review, model));
     Some(RolloutFindings {

@@ -4,7 +4,7 @@ use super::action::action_at_admission;
 use super::ratchet::PriorFindings;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::request::review::Review;
-use crate::engine::resource::find_component;
+use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::scalar_to_string;
 use crate::patch::ownership::Record;
@@ -46,7 +46,7 @@ pub(super) fn replace_memory_request_advice(
                  or set the limit to {} too",
                 request.text
             ));
-        } else if is_memory_request_lowered(review, assessment, request)
+        } else if is_memory_request_lowered(find_component(&review.old, component.name()), assessment, request)
             && action_at_admission(review, assessment, prior_findings) == Action::Deny
         {
             assessment.finding.replace_fix_with_advice(format!(
@@ -59,9 +59,7 @@ pub(super) fn replace_memory_request_advice(
 }
 
 /// Returns true if an update lowers the memory request to a value above zero.
-fn is_memory_request_lowered(review: &Review, assessment: &Assessment, memory_request: &Amount) -> bool {
-    let old =
-        review.new.get(assessment.component_index).and_then(|component| find_component(&review.old, component.name()));
+fn is_memory_request_lowered(old: Option<&ComponentModel>, assessment: &Assessment, memory_request: &Amount) -> bool {
     let container =
         old.and_then(|old| old.model.redis_containers().find(|container| container.name == assessment.finding.subject));
     let Some(memory) = container.map(|container| &container.memory) else { return false };
