@@ -199,11 +199,7 @@ fn findings_for_unknown_facts(
     let mut findings = Vec::new();
     for (unknown, facts) in group_unknown_facts_by_cause(workload) {
         let mut message = format_unknown_facts(&facts, &unknown.needs);
-        let unchecked_rules = if scope == Scope::All {
-            list_rules_with_unknown_input(policy, scene, &facts, assessments)
-        } else {
-            Vec::new()
-        };
+        let unchecked_rules = list_rules_with_unknown_input(policy, scene, scope, &facts, assessments);
         if !unchecked_rules.is_empty() {
             message = format!("{message}; not checked, among others: {}", unchecked_rules.join(", "));
         }
@@ -242,11 +238,12 @@ fn findings_for_unknown_facts(
 fn list_rules_with_unknown_input(
     policy: &Policy,
     scene: &Scene,
+    scope: Scope,
     unknown_facts: &[FactName],
     assessments: &[Assessment],
 ) -> Vec<&'static str> {
     let mut unchecked_rules = Vec::new();
-    if scene.workload().is_dragonfly() {
+    if scope != Scope::All || scene.workload().is_dragonfly() {
         return unchecked_rules;
     }
     for setting in policy.list_rules_active_at(scene.context().door) {
