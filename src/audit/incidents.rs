@@ -11,9 +11,10 @@ use super::oom_loop::{self, OomLoopingPod};
 use super::outages::{MonitoredWorkload, OutageEvidence, find_outages};
 use super::pods::{ContainerExit, FailingContainer, PodState, RedisPodIndex};
 use super::restarts::{BACKOFF_RESET_SECONDS, CRASH_LOOP_MIN_RESTARTS, InferredRestart, infer_restart_cause};
-use crate::engine::{MissedPlan, OwnerRelation};
+use crate::engine::OwnerRelation;
 use crate::kubernetes::{ObjectRef, find_argo_rollout_of_deployment_scaled_to_zero};
 use crate::manifests::ManifestWorkload;
+use crate::patch::plan::UnappliedPlan;
 use crate::report::{Incident, IncidentKind, ReadinessBlocker, WorkloadHistory, format_count_with_noun};
 use crate::rules::{Harm, has_no_maxmemory};
 use crate::workload::{Container, Role, Workload};
@@ -277,7 +278,7 @@ fn describe_failing_pods(kind: IncidentKind, failures: &[ContainerFailure], rest
 
 /// Returns one incident for each reason why Pods started without their plan.
 fn find_incidents_of_pods_without_plan(workload: &ManifestWorkload, active_pods: &[&PodState]) -> Vec<Incident> {
-    let mut alike: BTreeMap<MissedPlan, Vec<String>> = BTreeMap::new();
+    let mut alike: BTreeMap<UnappliedPlan, Vec<String>> = BTreeMap::new();
     for pod in active_pods {
         if let Some(missed) = pod.missed_plan {
             alike.entry(missed).or_default().push(pod.name.name.clone());
@@ -290,10 +291,10 @@ fn find_incidents_of_pods_without_plan(workload: &ManifestWorkload, active_pods:
             0 | 1 => format!("Pod {first} started without its plan"),
             count => format!("Pod {first} and {} more started without their plan", count - 1),
         };
-        let harm = if missed.lacks_maxmemory() { ", and so without maxmemory" } else { "" };
+        let harm = if missed.lacks_maxmemory { ", and so without maxmemory" } else { "" };
         let message = format!("{started}{harm}: {}", missed.advice());
         let mut incident = new_incident(workload, IncidentKind::WithoutPlan, message);
-        if missed.lacks_maxmemory() {
+        if missed.lacks_maxmemory {
             incident.pods = names;
         }
         incidents.push(incident);

@@ -9,13 +9,13 @@ use serde_json::Value;
 use super::quote::truncate_before_secrets;
 use crate::cluster::item_of_list;
 use crate::diagnosis::KnownFailureMessage;
-use crate::engine::MissedPlan;
 use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{
     Kind, ObjectRef, Quantity, array_at, find_controller_owner, has_redis_or_dragonfly_keyword, is_being_deleted, json,
     list_possible_owning_workloads, scalar_to_string, text_at,
 };
 use crate::manifests::{ManifestSet, ManifestWorkload};
+use crate::patch::plan::{UnappliedPlan, detect_unapplied_plan};
 use crate::rules::Measurement;
 
 /// The waiting reasons of a container that can't start until a user fixes the cause.
@@ -52,7 +52,7 @@ pub(super) struct PodState {
     /// The names of the containers that are not ready.
     pub(super) unready_containers: Vec<String>,
     pub(super) failing_containers: Vec<FailingContainer>,
-    pub(super) missed_plan: Option<MissedPlan>,
+    pub(super) missed_plan: Option<UnappliedPlan>,
     /// The start value that the webhook has given the Pod.
     pub(super) start_maxmemory: Option<u64>,
     /// Who has changed the Pod's resources.
@@ -212,7 +212,7 @@ impl PodState {
                 .chain(init_statuses)
                 .filter_map(|status| FailingContainer::from_container_status(pod, status))
                 .collect(),
-            missed_plan: MissedPlan::detect_in_pod(pod),
+            missed_plan: detect_unapplied_plan(pod),
             start_maxmemory: crate::workload::read_start_maxmemory(pod),
             resizer: crate::kubernetes::managers::describe_resizer(pod),
             object: None,

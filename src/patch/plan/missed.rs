@@ -16,7 +16,18 @@ pub(crate) struct UnappliedPlan {
     pub(crate) lacks_maxmemory: bool,
     /// True if the webhook would have applied the plan. False if the Pod differs from the Pod template that the plan
     /// was made for.
-    pub(crate) is_applicable: bool,
+    is_applicable: bool,
+}
+
+impl UnappliedPlan {
+    /// Returns a message with the cause and the steps to take.
+    pub(crate) fn advice(self) -> &'static str {
+        if self.is_applicable {
+            "the webhook was down or switched off; once it answers, replace such Pods one at a time"
+        } else {
+            "the plan was made for another Pod template; roll the workload out again, unless another webhook changes its Pods"
+        }
+    }
 }
 
 /// Returns the state of a Pod that was created without the values of its plan; `None` if the Pod has no plan, has no
