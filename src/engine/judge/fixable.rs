@@ -21,9 +21,8 @@ use crate::engine::request::maker::find_managing_owner_kind;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::kubernetes::{Inventory, text_at};
 use crate::policy::{Action, Policies};
-use crate::rules::OperatorChartMessages;
 use crate::rules::advice::lines::AdviceSnippet;
-use crate::rules::{Finding, RuleId};
+use crate::rules::{Finding, OperatorChartMessages, RuleId};
 use crate::workload::{Surroundings, Workload};
 
 /// A finding with the alternatives that resolve it. The finding is not turned off, ignored or covered by an exception.

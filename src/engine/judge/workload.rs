@@ -19,8 +19,7 @@ use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch;
 use crate::patch::resource::with_fields_written;
 use crate::policy::{Action, Policies, ShownAdvice, Target};
-use crate::rules::OperatorChartMessages;
-use crate::rules::{Applicability, Edit, Finding, ViolationRemark};
+use crate::rules::{Applicability, Edit, Finding, OperatorChartMessages, ViolationRemark};
 use crate::workload::Workload;
 
 /// Judges a workload outside admission. A manifest is judged as if it were being created. An object that a cluster has

@@ -17,8 +17,7 @@ use crate::kubernetes::capacity::{count_pods_on_current_template, parse_quantity
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
 use crate::operators::ResourceField;
 use crate::patch;
-use crate::patch::ownership::MEMORY_REQUEST_PATH;
-use crate::patch::ownership::ParsedMark;
+use crate::patch::ownership::{MEMORY_REQUEST_PATH, ParsedMark};
 
 /// An inventory whose list of StatefulSets also contains the components that do not exist yet.
 struct InventoryWithNewComponents<'a> {

@@ -18,10 +18,8 @@ use crate::kubernetes::{
 };
 use crate::patch::ownership;
 use crate::policy::{Action, Mode, Policies, Policy};
-use crate::rules::Context;
-use crate::rules::Scene;
 use crate::rules::maxmemory::own_limit::find_reason_in_master;
-use crate::rules::{Door, Lifecycle, REPLICA_SIZE_RULE};
+use crate::rules::{Context, Door, Lifecycle, REPLICA_SIZE_RULE, Scene};
 use crate::workload::Workload;
 
 /// The maximum number of workloads that are read to find a master's replicas.
