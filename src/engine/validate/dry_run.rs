@@ -18,6 +18,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{Kind, Layered, Lookup, Seen, Snapshot};
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{ConfigLoadEffect, Finding};
+use crate::workload::split_repository_and_tag;
 
 /// Turns the denials that depend on other objects into warnings, and returns a warning that explains this.
 pub(super) fn downgrade_uncertain_dry_run_denials(
@@ -82,27 +83,19 @@ fn list_denials_ignoring_image_tags(assessor: &Assessor, review: &Review) -> Vec
         let mut untagged = Value::clone(&related.object);
         for container in related.workload.redis_containers() {
             if let Some(image) = untagged.pointer_mut(container.at.key("image").as_str()) {
-                *image = without_tag_and_digest(&container.image).into();
+                *image = split_repository_and_tag(&container.image).0.into();
             }
         }
         if let Some(workload) = policies.parse_redis_workload_using_image_aliases(&Arc::new(untagged), &after) {
             let policy = Some(policies.of(&Target::workload(&related.workload, &related.object)));
-            let resource = Resource {
-                object: &related.object,
-                components: &[ComponentModel::from_plain_workload(Arc::new(workload))],
-            };
-            let mut assessments = Assessor { policy, ..*assessor }.assess(resource);
+            let mut assessments =
+                Assessor { policy, ..*assessor }.assess_workload(&related.object, &Arc::new(workload));
             // The same apply may also raise the memory limit.
             assessments.retain(|assessment| assessment.finding.when_loaded != Some(ConfigLoadEffect::OutgrowsLimit));
             denials.extend(select_denied_findings(assessments));
         }
     }
     denials
-}
-
-fn without_tag_and_digest(image: &str) -> &str {
-    let image = image.split('@').next().unwrap_or(image);
-    image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
 }
 
 /// Returns an inventory in which every object is unknown. Only the absence of LimitRanges stays known, because
