@@ -63,8 +63,11 @@ fn is_maxmemory_finding(finding: &Finding) -> bool {
 }
 
 fn prevents_server_start(finding: &Finding) -> bool {
-    let harm = rules::entry(&finding.rule).and_then(|entry| entry.info.harm);
-    harm == Some(Harm::FailedStart) && finding.severity == Severity::High
+    predicts_failed_start(&finding.rule) && finding.severity == Severity::High
+}
+
+pub(super) fn predicts_failed_start(rule: &str) -> bool {
+    rules::entry(rule).is_some_and(|entry| entry.info.harm == Some(Harm::FailedStart))
 }
 
 /// Returns true if the finding is in the ConfigMap under review.

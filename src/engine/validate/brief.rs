@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use serde_json::Value;
 
 use super::answer::{is_caused_by, select_findings_with_action};
+use super::bad_config_map::predicts_failed_start;
 use super::pruned_config_map::name_pruned_config_maps;
 use super::ratchet::PriorFindings;
 use crate::engine::message::warning::{format_brief_warnings, object_name_or_kind, pack_items_into_warnings};
@@ -15,7 +16,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{quote_for_shell, string_in_map};
 use crate::policy::{Action, DEFAULT_PROFILE, Policies};
 use crate::purpose::PURPOSE;
-use crate::rules::{self, Finding, Harm, SameCause, Severity, UNKNOWN_FACT};
+use crate::rules::{self, Finding, SameCause, Severity, UNKNOWN_FACT};
 
 /// The usual maximum number of warnings for a request, from both webhooks together.
 const USUAL_WARNING_COUNT: usize = 5;
@@ -128,8 +129,7 @@ fn is_only_reported_at_admission(finding: &Finding) -> bool {
 /// Returns true if the finding may keep the server from starting. Without proof its severity is below high, but the
 /// user must still see the finding.
 fn may_prevent_server_start(finding: &Finding) -> bool {
-    let harm = rules::entry(&finding.rule).and_then(|entry| entry.info.harm);
-    finding.severity >= Severity::Medium && harm == Some(Harm::FailedStart)
+    finding.severity >= Severity::Medium && predicts_failed_start(&finding.rule)
 }
 
 /// Returns true if the finding can stop a server or lose its data, rather than only slow the server down.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::bad_config_map::predicts_failed_start;
 use crate::engine::request::related::RelatedWorkload;
 use crate::engine::request::review::Review;
 use crate::engine::simulate::simulate_admission;
@@ -13,7 +14,7 @@ use crate::engine::verdict::Judged;
 use crate::kubernetes::{Layered, ObjectRef, RESTARTED_AT_ANNOTATION, json};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies};
-use crate::rules::{self, Harm, SettingGroup, rule_adds_maxmemory, setting_group_of_rule};
+use crate::rules::{SettingGroup, rule_adds_maxmemory, setting_group_of_rule};
 
 /// The maximum number of workloads whose rollout is simulated. A thousand workloads may read one ConfigMap.
 const MAX_SIMULATED_WORKLOADS: usize = 8;
@@ -72,10 +73,6 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
 
 fn is_maxmemory_too_high_rule(rule: &str) -> bool {
     setting_group_of_rule(rule) == Some(SettingGroup::MaxmemoryValue)
-}
-
-fn predicts_failed_start(rule: &str) -> bool {
-    rules::entry(rule).is_some_and(|entry| entry.info.harm == Some(Harm::FailedStart))
 }
 
 /// Returns a copy of `object` with a change that restarts its Pods; `None` if the object has no Pod template to change.
