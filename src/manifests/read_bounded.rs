@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read, Seek as _, SeekFrom};
 use std::ops::Range;
+use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::sync::OnceLock;
 
@@ -11,6 +12,8 @@ use crate::kubernetes::Quantity;
 const DEFAULT_MAX_SIZE: u64 = 512 << 20;
 /// The number of bytes at the start of a file that suffice to recognise its type.
 const HEAD_SIZE: u64 = 64 << 10;
+/// A stream is read in blocks of this size. One growing buffer would take up to three times the limit.
+const BLOCK_SIZE: usize = 1 << 20;
 
 /// The value of `--max-file-size`, which applies to every file that the process reads.
 static MAX_SIZE: OnceLock<u64> = OnceLock::new();
@@ -49,7 +52,16 @@ pub(crate) fn read_file_unless_too_large(path: &Path) -> io::Result<Vec<u8>> {
 /// # Errors
 /// Fails if the input can't be read, or is larger than `--max-file-size`.
 pub(crate) fn read_stdin_unless_too_large() -> io::Result<Vec<u8>> {
+    if count_bytes_of_redirected_file().is_ok_and(|bytes| bytes > max_file_size()) {
+        return Err(make_too_large_error(max_file_size()));
+    }
     read_stream_unless_too_large(io::stdin().lock(), max_file_size())
+}
+
+/// Returns the bytes that are left in the file behind standard input, as in `check - < all.yaml`. Fails for a pipe.
+fn count_bytes_of_redirected_file() -> io::Result<u64> {
+    let mut file = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    Ok(file.metadata()?.len().saturating_sub(file.stream_position()?))
 }
 
 /// Returns the first 64 KiB of a regular file; `None` if the read fails, and for a pipe or device, which can't be read
@@ -74,10 +86,24 @@ fn make_too_large_error(max_bytes: u64) -> io::Error {
 }
 
 fn read_stream_unless_too_large(stream: impl Read, max_bytes: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let read = stream.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
-    if read as u64 > max_bytes {
+    let mut stream = stream.take(max_bytes.saturating_add(1));
+    let mut blocks = Vec::new();
+    loop {
+        let mut block = Vec::new();
+        block.try_reserve_exact(BLOCK_SIZE)?;
+        let length = stream.by_ref().take(BLOCK_SIZE as u64).read_to_end(&mut block)?;
+        blocks.push(block);
+        if length < BLOCK_SIZE {
+            break;
+        }
+    }
+    if stream.limit() == 0 {
         return Err(make_too_large_error(max_bytes));
+    }
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(blocks.iter().map(Vec::len).sum())?;
+    for block in blocks {
+        bytes.extend(block);
     }
     Ok(bytes)
 }
@@ -92,5 +118,15 @@ mod tests {
         assert_eq!(error.to_string(), "is larger than 1Mi; split it, or raise --max-file-size");
         assert_eq!(read_stream_unless_too_large(&b"port 1"[..], 6).unwrap(), b"port 1");
         assert_eq!(read_file_unless_too_large(Path::new("/dev/null")).unwrap(), b"");
+    }
+
+    #[test]
+    fn joins_the_blocks_of_a_stream_in_order() {
+        for length in [BLOCK_SIZE - 1, BLOCK_SIZE, 2 * BLOCK_SIZE + 1] {
+            let bytes: Vec<u8> = (0..251).cycle().take(length).collect();
+            let is_same = read_stream_unless_too_large(bytes.as_slice(), length as u64).unwrap() == bytes;
+            assert!(is_same, "{length}");
+            assert!(read_stream_unless_too_large(bytes.as_slice(), length as u64 - 1).is_err(), "{length}");
+        }
     }
 }

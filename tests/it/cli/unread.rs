@@ -1,12 +1,14 @@
 //! A Redis that was not read fails the run; chart templates and unrelated files never do.
 
 use std::fs;
+use std::io::Seek as _;
+use std::process::Command;
 
 use serde_json::json;
 
 use super::check::{check_files, exits, good, stream};
 use super::reading::{cart, check_text, fixture, says};
-use crate::support::command::{Answer, conforms, plimsoll};
+use crate::support::command::{Answer, conforms, piped, plimsoll};
 use crate::support::statefulset::headless_service;
 
 /// Checks a folder with a sound Redis and one more file.
@@ -135,6 +137,33 @@ fn a_file_past_the_limit_is_refused_unread() {
     let file = tempfile::NamedTempFile::new().unwrap();
     file.as_file().set_len(1 << 40).unwrap();
     says(&plimsoll(&["check", file.path().to_str().unwrap()]), "is larger than 512Mi");
+}
+
+#[test]
+fn standard_input_past_the_limit_is_refused_like_a_file() {
+    let mut file = tempfile::tempfile().unwrap();
+    file.set_len(1 << 20).unwrap();
+    for words in ["check -", "fix -", "inspect -", "try -", "audit -A --from-dump -", "policy check -"] {
+        let arguments: Vec<&str> = words.split(' ').chain(["--max-file-size", "8Ki"]).collect();
+        let answer = piped(&arguments, "# padding\n".repeat(1000));
+        says(&answer, "<stdin>: is larger than 8Ki; split it, or raise --max-file-size");
+        assert_ne!(answer.code, 0, "{words}");
+
+        let mut command = Command::new(env!("CARGO_BIN_EXE_plimsoll"));
+        let output = command.env_clear().args(arguments).stdin(file.try_clone().unwrap()).output().unwrap();
+        let told = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(told.contains("<stdin>: is larger than 8Ki"), "{words}: {told}");
+        assert_eq!(file.stream_position().unwrap(), 0, "{words} has read from a file of known size");
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn an_endless_pipe_is_refused_under_a_memory_cap() {
+    let script = r#"ulimit -v 2000000; cat /dev/zero | "$0" check -"#;
+    let output = Command::new("sh").args(["-c", script, env!("CARGO_BIN_EXE_plimsoll")]).output().unwrap();
+    let told = String::from_utf8(output.stderr).unwrap();
+    assert!(told.contains("<stdin>: is larger than 512Mi"), "{told}");
 }
 
 #[test]
