@@ -44,6 +44,11 @@ pub trait Lookups: Send + Sync {
         Box::pin(async move { Ok(seen.await) })
     }
 
+    /// Performs the look-up of a list like [`Lookups::try_look`]. It may omit the objects that lack one of `_labels`.
+    fn try_list_with_labels(&self, list: Lookup, _labels: &[(String, String)]) -> TryLookupFuture<'_> {
+        self.try_look(list, "")
+    }
+
     /// Returns false if the source has no access to its cluster at all, so that no retry would help.
     fn has_access(&self) -> bool {
         true

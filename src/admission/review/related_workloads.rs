@@ -13,7 +13,8 @@ pub(crate) fn remove_lists_served_by_workload_index(seen: &mut Snapshot, request
         return false;
     }
     let mut has_removed_any = false;
-    for kind in Kind::with_template().chain(Kind::all().iter().filter(|kind| kind.is_defined_by_crd())) {
+    let custom_kinds = Kind::all().iter().filter(|kind| kind.is_defined_by_crd());
+    for kind in Kind::with_template().chain([&Kind::ALL_DEPLOYMENTS]).chain(custom_kinds) {
         let list = Lookup::All(kind, request.target.namespace.clone());
         has_removed_any |= seen.holds(&list);
         seen.remove_lookup_result(&list);

@@ -120,6 +120,12 @@ impl IndexKeys {
         Self::from_hashes(keys)
     }
 
+    /// Returns true if a container of the workload may be named after Redis.
+    pub(super) fn may_run_redis(&self) -> bool {
+        let Self::Listed(keys) = self else { return true };
+        keys.binary_search(&IndexKey::Redis.to_hash()).is_ok()
+    }
+
     pub(super) fn matches_index_query(&self, query: &IndexQuery) -> bool {
         let Self::Listed(keys) = self else { return true };
         query.any_of.iter().any(|key| keys.binary_search(key).is_ok())

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-use super::keys::IndexQuery;
+use super::keys::{IndexKeys, IndexQuery};
 use super::workloads::WorkloadIndex;
 use crate::kubernetes::capacity::ResourceQuota;
 use crate::kubernetes::{
@@ -23,7 +23,8 @@ const FETCH_BATCH_SIZE: usize = 4;
 const MAX_BYTES: usize = 16 << 20;
 
 /// A `Lookups` wrapper that answers a list of workloads or Services with only those that the index relates to the
-/// object under review. The result may lack an object that was stored a moment ago.
+/// object under review. The result may lack an object that was stored a moment ago. Lists of Pods and revisions are
+/// narrowed to the workload's selector.
 pub(crate) struct IndexedLookups {
     index: Arc<WorkloadIndex>,
     cluster: Arc<dyn Lookups>,
@@ -85,6 +86,19 @@ impl IndexedLookups {
         (names.len() <= MAX_HITS).then_some(names)
     }
 
+    /// Returns the Deployments that the namespace's quotas count, summed up; `None` if the API server has to list them.
+    async fn summarize_deployments(&self, namespace: &str) -> Option<Vec<Arc<Value>>> {
+        let kind = Kind::find("apps", "Deployment")?;
+        let related = self.find_related_names_unless_full_list_needed(kind, namespace).await;
+        let own = ObjectRef::of(&self.object);
+        // The engine skips by name the reviewed workload, an operator's components, and those that it has read fresh.
+        self.index.summarize_deployments_if_many(namespace, |name, keys| match &related {
+            _ if name == own.name => true,
+            Some(related) => related.contains(name) || keys.is_some_and(IndexKeys::may_run_redis),
+            None => keys.is_some(),
+        })
+    }
+
     async fn fetch_objects_by_name(&self, kind: &Kind, namespace: &str, names: &BTreeSet<String>) -> LookupResult {
         let hits: Vec<ObjectRef> =
             names.iter().map(|name| ObjectRef::new(kind.api_version, kind.name, namespace, name)).collect();
@@ -111,6 +125,23 @@ impl IndexedLookups {
     }
 }
 
+/// Returns true for the lists in which a review searches only for its workload's own Pods or revisions.
+fn is_searched_by_selector(kind: &Kind) -> bool {
+    *kind == Kind::PODS_OF_NAMESPACE || ["ReplicaSet", "ControllerRevision"].contains(&kind.name)
+}
+
+/// Lists the labels that all Pods and revisions of a workload have. An operator's resource has no selector of its own.
+fn list_selected_labels(workload: &Value) -> Vec<(String, String)> {
+    let mut labels = Vec::new();
+    if Kind::of(&ObjectRef::of(workload)).is_some_and(|kind| kind.template.is_some()) {
+        let selected = json::at(workload, "/spec/selector/matchLabels").and_then(Value::as_object);
+        for (key, value) in selected.into_iter().flatten() {
+            labels.extend(value.as_str().map(|value| (key.clone(), value.to_owned())));
+        }
+    }
+    labels
+}
+
 impl Lookups for IndexedLookups {
     fn look(&self, lookup: Lookup) -> LookupFuture<'_> {
         Box::pin(async move { self.try_look(lookup, "").await.unwrap_or_else(FailedLookup::into_unknown) })
@@ -123,9 +154,17 @@ impl Lookups for IndexedLookups {
     fn try_look(&self, lookup: Lookup, name: &str) -> TryLookupFuture<'_> {
         let name = name.to_owned();
         Box::pin(async move {
-            if let Lookup::All(kind, namespace) = &lookup
-                && let Some(names) = self.find_related_names_unless_full_list_needed(kind, namespace).await
+            let Lookup::All(kind, namespace) = &lookup else { return self.cluster.try_look(lookup, &name).await };
+            if is_searched_by_selector(kind) {
+                let labels = list_selected_labels(&self.object);
+                return self.cluster.try_list_with_labels(lookup, &labels).await;
+            }
+            if **kind == Kind::ALL_DEPLOYMENTS
+                && let Some(summary) = self.summarize_deployments(namespace).await
             {
+                return Ok(Seen::Found(summary));
+            }
+            if let Some(names) = self.find_related_names_unless_full_list_needed(kind, namespace).await {
                 return self.fetch_objects_by_name(kind, namespace, &names).await;
             }
             self.cluster.try_look(lookup, &name).await

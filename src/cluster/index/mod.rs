@@ -1,5 +1,6 @@
 //! A watched index of the Redis workloads, so that the cost of a review does not grow with its namespace.
 
+mod deployments;
 mod keys;
 mod lookups;
 mod watch;

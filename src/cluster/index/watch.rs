@@ -1,5 +1,5 @@
-//! Watches one kind for the workload index. Objects that are neither Redis workloads nor external Services, which is
-//! most of them, are skipped by a text search.
+//! Watches one kind for the workload index. Objects that are neither Deployments, Redis workloads nor external Services
+//! are skipped by a text search.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +17,7 @@ use tokio::sync::Notify;
 use tokio::sync::watch::Sender;
 use tokio::time::{sleep, timeout};
 
+use super::deployments::DeploymentPods;
 use super::keys::IndexKeys;
 use crate::cluster::lists::{has_redis_keyword_or_workload_ref, item_of_list};
 use crate::cluster::observed::{KindWatchState, watch_until_failure_returning_true_if_listed};
@@ -32,12 +33,21 @@ const RECHECK_DELAY: Duration = Duration::from_mins(1);
 /// The maximum size of the JSON tree that is parsed to read an object's index keys, in bytes.
 const MAX_TREE_BYTES: usize = 2 << 20;
 
-/// Watches `kind` forever, and publishes the index keys of its objects through `state_sender`. `object_admitted` is
+/// What the index stores of one object.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct IndexEntry {
+    /// `None` for a Deployment that does not mention Redis.
+    pub(super) keys: Option<IndexKeys>,
+    /// `None` for other kinds than Deployments, and for a Deployment that is too large to index.
+    pub(super) pods: Option<DeploymentPods>,
+}
+
+/// Watches `kind` forever, and publishes the index entries of its objects through `state_sender`. `object_admitted` is
 /// notified when an object of the kind is admitted, which shows that the kind is installed.
 pub(super) async fn watch_kind_and_update_index(
     client: Client,
     kind: &'static Kind,
-    state_sender: Sender<KindWatchState<IndexKeys>>,
+    state_sender: Sender<KindWatchState<IndexEntry>>,
     object_admitted: Arc<Notify>,
 ) {
     let api: Api<RawObject> = Api::all_with(client.clone(), &api_resource_for_kind(kind));
@@ -65,31 +75,33 @@ pub(super) async fn watch_kind_and_update_index(
         }
         drop(previous);
         watch_until_failure_returning_true_if_listed(&api, &config, &state_sender, &|WatchedObject(_, text)| {
-            read_keys_if_redis_workload_or_exposed_service(kind, text.get())
+            read_index_entry(kind, text.get())
         })
         .await;
         sleep(RESTART_DELAY).await;
     }
 }
 
-fn read_keys_if_redis_workload_or_exposed_service(kind: &Kind, object_json: &str) -> Option<IndexKeys> {
-    let is_service = *kind == Kind::SERVICE;
-    let may_matter = if is_service {
+fn read_index_entry(kind: &Kind, object_json: &str) -> Option<IndexEntry> {
+    let (is_service, is_deployment) = (*kind == Kind::SERVICE, kind.name == "Deployment");
+    let may_have_keys = if is_service {
         may_be_exposed_outside_cluster(object_json) || object_json.contains("16379")
     } else {
         has_redis_keyword_or_workload_ref(object_json)
     };
-    if !may_matter {
+    if !may_have_keys && !is_deployment {
         return None;
     }
-    if estimate_parsed_json_bytes(object_json) > MAX_TREE_BYTES {
-        return Some(IndexKeys::All);
-    }
-    match item_of_list(kind, object_json) {
-        Some(service) if is_service => IndexKeys::from_service(&service),
-        Some(workload) => Some(IndexKeys::from_stored_workload(&workload)),
+    let is_small = estimate_parsed_json_bytes(object_json) <= MAX_TREE_BYTES;
+    let object = if is_small { item_of_list(kind, object_json) } else { None };
+    let keys = match &object {
+        _ if !may_have_keys => None,
+        Some(service) if is_service => Some(IndexKeys::from_service(service)?),
+        Some(workload) => Some(IndexKeys::from_stored_workload(workload)),
         None => Some(IndexKeys::All),
-    }
+    };
+    let pods = if is_deployment { object.and_then(DeploymentPods::read) } else { None };
+    Some(IndexEntry { keys, pods })
 }
 
 /// Returns false if `kind` is a custom resource that API discovery does not list. Returns true if discovery fails.

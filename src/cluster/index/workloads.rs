@@ -11,8 +11,9 @@ use tokio::sync::watch::Receiver;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::deployments::summarize_deployments;
 use super::keys::{IndexKeys, IndexQuery};
-use super::watch::watch_kind_and_update_index;
+use super::watch::{IndexEntry, watch_kind_and_update_index};
 use crate::cluster::missing_kinds::MissingKinds;
 use crate::cluster::observed::{KindWatchState, create_watch_state_channel};
 use crate::kubernetes::{Kind, ObjectRef};
@@ -21,9 +22,11 @@ use crate::kubernetes::{Kind, ObjectRef};
 /// the stored object.
 const RECENT_AGE: Duration = Duration::from_secs(10);
 const MAX_RECENT: usize = 256;
+/// Up to this number of Deployments in a namespace, a fresh list of them is cheap enough.
+const MAX_LISTED_DEPLOYMENTS: usize = 48;
 
 /// An index of the Redis workloads that reference a ConfigMap, Service or claim, run Sentinels, or have Pods still to
-/// create. It also indexes the Services that may expose a workload outside the cluster.
+/// create. It also indexes the Services that may expose a workload outside the cluster, and the Pods of all Deployments.
 pub(crate) struct WorkloadIndex {
     kinds: Vec<WatchedKind>,
     /// The recently admitted objects. A StatefulSet and its Service arrive milliseconds apart, faster than a watch
@@ -36,7 +39,7 @@ pub(crate) struct WorkloadIndex {
 
 struct WatchedKind {
     kind: &'static Kind,
-    observed: Receiver<KindWatchState<IndexKeys>>,
+    observed: Receiver<KindWatchState<IndexEntry>>,
     admitted: Arc<Notify>,
 }
 
@@ -109,18 +112,10 @@ impl WorkloadIndex {
         query: &IndexQuery,
     ) -> Option<BTreeSet<String>> {
         let observed = self.kinds.iter().find(|watched| watched.kind == kind)?.observed.borrow();
-        if observed.watch_error.is_some() {
-            return None;
-        }
         let mut names = BTreeSet::new();
-        for ((object_namespace, name), keys) in
-            observed.objects.as_ref()?.range((namespace.to_owned(), String::new())..)
-        {
-            if object_namespace != namespace {
-                break;
-            }
-            if keys.matches_index_query(query) {
-                names.insert(name.clone());
+        for (name, entry) in list_entries_if_watch_is_current(&observed, namespace)? {
+            if entry.keys.as_ref().is_some_and(|keys| keys.matches_index_query(query)) {
+                names.insert(name.to_owned());
             }
         }
         for AdmittedObject { name, keys, at } in self.recent.lock().unwrap_or_else(PoisonError::into_inner).iter() {
@@ -131,9 +126,43 @@ impl WorkloadIndex {
         }
         Some(names)
     }
+
+    /// Sums up the Deployments of a namespace for its quotas; `None` if the API server has to list them. Those for which
+    /// `is_kept` returns true keep their names.
+    pub(super) fn summarize_deployments_if_many(
+        &self,
+        namespace: &str,
+        is_kept: impl Fn(&str, Option<&IndexKeys>) -> bool,
+    ) -> Option<Vec<Arc<Value>>> {
+        let observed = self.kinds.iter().find(|watched| watched.kind.name == "Deployment")?.observed.borrow();
+        let (mut deployments, mut kept) = (Vec::new(), BTreeSet::new());
+        for (name, entry) in list_entries_if_watch_is_current(&observed, namespace)? {
+            deployments.push((name, entry.pods.as_ref()?));
+            if is_kept(name, entry.keys.as_ref()) {
+                kept.insert(name);
+            }
+        }
+        if deployments.len() <= MAX_LISTED_DEPLOYMENTS {
+            return None;
+        }
+        Some(summarize_deployments(namespace, &deployments, |name| kept.contains(name)))
+    }
 }
 
-async fn log_when_all_kinds_are_indexed(watches: Vec<Receiver<KindWatchState<IndexKeys>>>) {
+/// Lists the entries of a namespace, sorted by name; `None` while the watch is failing or not ready.
+fn list_entries_if_watch_is_current<'a>(
+    observed: &'a KindWatchState<IndexEntry>,
+    namespace: &'a str,
+) -> Option<impl Iterator<Item = (&'a str, &'a IndexEntry)>> {
+    if observed.watch_error.is_some() {
+        return None;
+    }
+    let entries = observed.objects.as_ref()?.range((namespace.to_owned(), String::new())..);
+    let entries = entries.take_while(move |((object_namespace, _), _)| object_namespace == namespace);
+    Some(entries.map(|((_, name), entry)| (name.as_str(), entry)))
+}
+
+async fn log_when_all_kinds_are_indexed(watches: Vec<Receiver<KindWatchState<IndexEntry>>>) {
     let mut objects = 0;
     for mut watch in watches {
         let Ok(observed) = watch.wait_for(|observed| observed.objects.is_some()).await else { return };

@@ -99,6 +99,14 @@ impl ClusterLookups {
         }
     }
 
+    fn fetch_or_share(&self, request: LookupRequest) -> TryLookupFuture<'_> {
+        Box::pin(async move {
+            self.singleflight
+                .fetch_or_reuse_result_fetched_since_this_call(&request, || self.fetch_from_api_server(&request))
+                .await
+        })
+    }
+
     /// Sends a look-up to the API server. A namespaced kind is never read across all namespaces, because any caller of
     /// the webhook can send a review without a namespace.
     async fn fetch_from_api_server(&self, request: &LookupRequest) -> LookupResult {
@@ -112,7 +120,7 @@ impl ClusterLookups {
                 let list = ListParameters {
                     kind,
                     namespace,
-                    selector: String::new(),
+                    selector: request.label_selector.clone(),
                     page_items: PAGE_ITEMS,
                     accept: ACCEPT_WHOLE_OBJECTS,
                 };
@@ -294,12 +302,12 @@ impl Lookups for ClusterLookups {
         if let Some(objects) = self.look_up_quotas_or_nodes_in_watch_cache(&lookup) {
             return Box::pin(std::future::ready(Ok(objects)));
         }
-        let request = LookupRequest { lookup, name_filter: name.to_owned() };
-        Box::pin(async move {
-            self.singleflight
-                .fetch_or_reuse_result_fetched_since_this_call(&request, || self.fetch_from_api_server(&request))
-                .await
-        })
+        self.fetch_or_share(LookupRequest { lookup, name_filter: name.to_owned(), label_selector: String::new() })
+    }
+
+    fn try_list_with_labels(&self, list: Lookup, labels: &[(String, String)]) -> TryLookupFuture<'_> {
+        let label_selector = format_label_selector_if_valid(labels).unwrap_or_default();
+        self.fetch_or_share(LookupRequest { lookup: list, name_filter: String::new(), label_selector })
     }
 }
 
@@ -308,6 +316,8 @@ impl Lookups for ClusterLookups {
 struct LookupRequest {
     lookup: Lookup,
     name_filter: String,
+    /// The label selector for a list of a kind; empty to list all objects.
+    label_selector: String,
 }
 
 impl LookupRequest {

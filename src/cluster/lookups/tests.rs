@@ -68,6 +68,19 @@ async fn sends_no_request_for_an_invalid_name_or_label() {
 }
 
 #[tokio::test]
+async fn narrows_a_list_by_labels_unless_they_are_invalid() {
+    for (value, is_narrowed) in [("cart", true), ("a,b", false)] {
+        let lookups = build_mock_lookups(move |path| {
+            assert_eq!(path.contains("labelSelector"), is_narrowed, "{path}");
+            (200, json!({"metadata": {}, "items": []}))
+        });
+        let pods = Lookup::All(&Kind::PODS_OF_NAMESPACE, "shop".to_owned());
+        let labels = [("app".to_owned(), value.to_owned())];
+        assert_eq!(lookups.try_list_with_labels(pods, &labels).await, Ok(Seen::Absent));
+    }
+}
+
+#[tokio::test]
 async fn lists_any_kind_of_the_table_page_by_page_and_names_the_items() {
     for kind in Kind::all() {
         let root = if kind.group().is_empty() { "api" } else { "apis" };
@@ -171,7 +184,8 @@ async fn callers_during_a_request_share_the_next_request() {
     let singleflight = Singleflight::default();
     let fetched = AtomicUsize::new(0);
     let (open, gate) = tokio::sync::watch::channel(false);
-    let reference = LookupRequest { lookup: config_map("redis"), name_filter: String::new() };
+    let reference =
+        LookupRequest { lookup: config_map("redis"), name_filter: String::new(), label_selector: String::new() };
     let ask = || {
         singleflight.fetch_or_reuse_result_fetched_since_this_call(&reference, || async {
             let number = fetched.fetch_add(1, Ordering::SeqCst);

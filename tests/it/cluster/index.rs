@@ -6,15 +6,21 @@ use serde_json::{Value, json};
 
 use super::manifests::{Release, list, sentinels};
 use crate::support::control_plane::{PATIENCE, wait_until};
+use crate::support::releases::second_day;
 use crate::support::settings::TestSettings;
-use crate::support::webhook::{Webhook, production, with_controllers};
+use crate::support::webhook::{Webhook, production, recommended, with_controllers};
 
-/// Counts the lists of sets and Services that a webhook has made in a namespace.
+/// Counts the lists of workloads and Services that a webhook has made in a namespace.
 fn count_lists(webhook: &Webhook, namespace: &str) -> usize {
+    list_listed_resources(webhook, namespace).len()
+}
+
+fn list_listed_resources(webhook: &Webhook, namespace: &str) -> Vec<Value> {
     let log = fs::read_to_string(webhook.cluster.folder().join("audit.log")).unwrap();
     let events = log.lines().filter(|line| line.contains(namespace) && !line.contains("autoscalers"));
     let events = events.filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    events.filter(|event| event["verb"] == "list" && event["objectRef"]["namespace"] == namespace).count()
+    let lists = events.filter(|event| event["verb"] == "list" && event["objectRef"]["namespace"] == namespace);
+    lists.map(|event| event["objectRef"]["resource"].clone()).collect()
 }
 
 /// Stores the objects before the webhook covers their namespace, so that only a watch can tell of them.
@@ -85,6 +91,29 @@ fn workload_review_finds_its_load_balancer_without_a_list_call() {
         if told.contains("exposed-outside") { Ok(()) } else { Err(told) }
     });
     assert_eq!(count_lists(&webhook, &namespace), 0);
+}
+
+#[test]
+fn quota_counts_many_deployments_without_a_list_call() {
+    let Some(webhook) = recommended("quota_counts_many_deployments_without_a_list_call") else { return };
+    let mut objects = second_day("quota");
+    let redis = objects.pop().unwrap();
+    for number in 0..50 {
+        let mut idle = objects[1].clone();
+        idle["metadata"]["name"] = json!(format!("idle-{number}"));
+        idle["spec"]["replicas"] = json!(0);
+        idle["spec"]["selector"]["matchLabels"]["app"] = json!(format!("idle-{number}"));
+        idle["spec"]["template"]["metadata"]["labels"]["app"] = json!(format!("idle-{number}"));
+        objects.push(idle);
+    }
+    let namespace = store_unseen(webhook, "indexed-quota", &objects);
+    let count = || list_listed_resources(webhook, &namespace).iter().filter(|listed| **listed == "deployments").count();
+    wait_until("the quota's use and the watch", PATIENCE, || {
+        let before = count();
+        let told = create_dry(webhook, &namespace, &redis);
+        let is_right = told.contains("ResourceQuota team must keep 400Mi for a rollout of Deployment web");
+        if is_right && count() == before { Ok(()) } else { Err(told) }
+    });
 }
 
 #[test]

@@ -406,9 +406,10 @@ pub(crate) fn run_folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Logs users' writes of sets with the webhooks' annotations, and the webhook's lists of sets and Services, to `audit.log`.
+/// Logs users' writes of sets with the webhooks' annotations, and the webhook's lists of workloads and Services, to `audit.log`.
 fn audit_policy() -> Value {
     let sets = json!([{"group": "apps", "resources": ["statefulsets"]}]);
+    let workloads = json!({"group": "apps", "resources": ["statefulsets", "deployments"]});
     let services = json!({"group": "", "resources": ["services"]});
     let autoscalers = json!({"group": "autoscaling.k8s.io"});
     let webhook = "system:serviceaccount:plimsoll-system:plimsoll";
@@ -418,7 +419,7 @@ fn audit_policy() -> Value {
         "omitStages": ["RequestReceived"],
         "rules": [
             {"level": "Metadata", "users": ["admin"], "verbs": ["create", "update", "patch"], "resources": sets},
-            {"level": "Metadata", "users": [webhook], "verbs": ["list"], "resources": [sets[0], services, autoscalers]},
+            {"level": "Metadata", "users": [webhook], "verbs": ["list"], "resources": [workloads, services, autoscalers]},
             {"level": "None"},
         ],
     })
