@@ -47,7 +47,8 @@ fn main() -> io::Result<()> {
     let plain = include_str!("check/redis.yaml").replace("NAMESPACE", "shop").replace("NAME", "plain");
     let (plain, around_plain) = &read_release(&plain);
     let crowd = reviewer(crowd(set, surroundings));
-    let reviewer = reviewer([surroundings.as_slice(), around_plain].concat());
+    let around_strange: Vec<Arc<Value>> = surroundings.iter().map(|object| Arc::new(stranger(object))).collect();
+    let reviewer = reviewer([surroundings.as_slice(), around_plain, &around_strange].concat());
     let fixed = fixed(&runtime, &reviewer, set);
     let strange = stranger(set);
     let client = json!({
@@ -221,11 +222,11 @@ fn crowd(set: &Value, surroundings: &[Arc<Value>]) -> Vec<Arc<Value>> {
     surroundings.iter().cloned().chain([Arc::new(set.clone())]).chain(others).collect()
 }
 
-/// The same object without a word of Redis.
+/// The same object without a word of Redis. It gets other names, since with the release's start scripts it would be a server.
 fn stranger(object: &Value) -> Value {
     let plain =
         |text: String, (word, other): (&str, &str)| text.replace(word, other).replace(&word.to_uppercase(), other);
-    serde_json::from_str(&WORDS.into_iter().fold(object.to_string(), plain)).unwrap()
+    serde_json::from_str(&WORDS.into_iter().fold(object.to_string().replace("orders", "pages"), plain)).unwrap()
 }
 
 fn large() -> Value {
