@@ -63,6 +63,7 @@ dist:
 	@binary=$$(deploy/dist/static.sh) && deploy/dist/tarball.py "$$binary" "$(DIST)"
 
 # `PROFILE=release` measures the build of `cargo install`. `BASELINE=BINARY` measures another build in turn with this one.
+# `ONLY=growth` and the like choose a part: CONTRIBUTING.md.
 PROFILE := dist
 
 bench:
@@ -73,17 +74,17 @@ bench-hostile:
 	cargo bench --profile $(PROFILE) --bench hostile
 
 bench-cluster: control-plane
-	cargo bench --profile $(PROFILE) --bench cluster --bench audit
+	cargo bench --profile $(PROFILE) --bench cluster $(if $(ONLY),,--bench audit) -- $(ONLY)
 
 # The webhook's memory beside 5,000 nodes, through a restart of the API server.
 bench-nodes: control-plane
 	cargo bench --profile $(PROFILE) --bench cluster -- nodes
 
 bench-audit: control-plane
-	cargo bench --profile $(PROFILE) --bench audit
+	cargo bench --profile $(PROFILE) --bench audit -- $(ONLY)
 
 bench-check:
-	cargo bench --profile $(PROFILE) --bench check
+	cargo bench --profile $(PROFILE) --bench check -- $(ONLY)
 
 bench-report:
 	cargo bench --profile $(PROFILE) --bench report

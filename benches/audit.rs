@@ -1,11 +1,13 @@
 //! `plimsoll audit` of a real API server: first of 2,000 StatefulSets of Redis with their ConfigMaps, then of 10,000 with Services
-//! and claims beside 100,000 other objects (`cargo bench --bench audit -- small` leaves that out). Without etcd, kube-apiserver
+//! and claims beside 100,000 other objects (`cargo bench --bench audit -- small` leaves that out), and last of many
+//! servers in one namespace (`-- growth` measures only that). Without etcd, kube-apiserver
 //! and kubectl (`make control-plane`) nothing is measured, and the output says so.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
 #[path = "audit/api_server.rs"]
 mod api_server;
 mod builds;
+mod crowd;
 #[path = "audit/objects.rs"]
 mod objects;
 mod outputs;
@@ -40,20 +42,48 @@ fn main() -> io::Result<()> {
         Process::await_child("kube-controller-manager").terminate();
     }
     let cluster = Cluster { control_plane, api_server: ApiServer::connect(control_plane) };
+    if std::env::args().any(|word| word == "growth") {
+        return cluster.measure_growth();
+    }
     writeln!(io::stdout(), "| cluster | build | {} | API server CPU s | calls | MB read |", Run::COLUMNS)?;
     writeln!(io::stdout(), "|{}", "---|".repeat(8))?;
     cluster.add_redis(0..20);
     let mut comparisons = cluster.audit("2,000 StatefulSets and ConfigMaps", RUNS)?;
-    if !std::env::args().any(|word| word == "small") {
+    let is_small = std::env::args().any(|word| word == "small");
+    if !is_small {
         cluster.add_redis(20..100);
         cluster.add_surroundings(0..100);
         // This row is for the memory, which hardly varies.
         comparisons += &cluster.audit("10,000 with Services and claims, 100,000 others", 1)?;
     }
-    write!(io::stdout(), "\n{comparisons}")
+    writeln!(io::stdout(), "\n{comparisons}")?;
+    if is_small { Ok(()) } else { cluster.measure_growth() }
 }
 
 impl Cluster {
+    /// Measures the audit of many servers in one namespace, and once of ten times as many.
+    fn measure_growth(&self) -> io::Result<()> {
+        let builds = Build::all();
+        let [mut few, mut many] = crowd::SERVERS.map(|servers| {
+            let namespace = self.control_plane.namespace(&format!("crowd-{servers}"));
+            self.api_server.create_all(&namespace, &crowd::build_objects(&namespace, servers));
+            builds.iter().map(|build| self.build_audit(build, &["-n", &namespace])).collect::<Vec<Command>>()
+        });
+        let (few, many) = (run_fastest(&mut few, RUNS)?, run_fastest(&mut many, 1)?);
+        writeln!(io::stdout(), "{}", crowd::HEADING)?;
+        for (index, build) in builds.iter().enumerate() {
+            writeln!(io::stdout(), "{}", crowd::format_row("`audit`", &build.name, &few[index], &many[index]))?;
+        }
+        Ok(())
+    }
+
+    fn build_audit(&self, build: &Build, scope: &[&str]) -> Command {
+        let mut command = Command::new(&build.program);
+        command.args(["audit", "--no-exit-codes"]).args(scope).args(build.options());
+        command.env("KUBECONFIG", self.control_plane.kubeconfig());
+        command
+    }
+
     fn add_redis(&self, teams: Range<usize>) {
         for team in teams {
             let namespace = self.control_plane.namespace(&format!("team-{team}"));
@@ -71,13 +101,7 @@ impl Cluster {
     /// Returns the comparison of the builds' outputs.
     fn audit(&self, name: &str, rounds: u32) -> io::Result<String> {
         let builds = Build::all();
-        let mut commands = Vec::new();
-        for build in &builds {
-            let mut command = Command::new(&build.program);
-            command.args(["audit", "--all-namespaces", "--no-exit-codes"]).args(build.options());
-            command.env("KUBECONFIG", self.control_plane.kubeconfig());
-            commands.push(command);
-        }
+        let mut commands: Vec<Command> = builds.iter().map(|build| self.build_audit(build, &["-A"])).collect();
         let server = Process::child("kube-apiserver").ok_or(io::ErrorKind::NotFound)?;
         let (pages_before, bytes_before) = self.api_server.count_pages();
         let time_before = server.cpu_time();

@@ -1,8 +1,11 @@
 //! `plimsoll check` over a large repository of manifests: 53,500 objects in 35,000 files, with 2,000 Redis workloads.
 //! Half of those have a redis.conf and a chart's start scripts. The tree is written anew into a temporary folder, so the file
 //! system's cache is warm.
+//!
+//! `cargo bench --bench check -- growth` measures only many servers in one namespace, and `-- large` only that repository.
 
 mod builds;
+mod crowd;
 mod outputs;
 #[expect(dead_code, reason = "benches/cluster.rs uses the rest")]
 mod process;
@@ -49,6 +52,14 @@ const FOLDER: usize = 100;
 const CHARTS: usize = 150;
 
 fn main() -> io::Result<()> {
+    let is_only = |part: &str| std::env::args().any(|word| word == part);
+    let mut output = io::stdout().lock();
+    if !is_only("large") {
+        measure_growth(&mut output)?;
+    }
+    if is_only("growth") {
+        return Ok(());
+    }
     let folder = tempfile::tempdir()?;
     let tree = Tree::write(folder.path())?;
     let list = tempfile::tempdir()?;
@@ -58,7 +69,6 @@ fn main() -> io::Result<()> {
         let text = fill_in(PLAIN, &format!("team-{}", number / FOLDER), number);
         fs::write(servers.path().join(format!("{number}.yaml")), text)?;
     }
-    let mut output = io::stdout().lock();
     writeln!(output, "{} objects in {} files, {} MB", tree.objects, tree.files, tree.bytes / 1_000_000)?;
     writeln!(output, "| work | build | {} | wall, to `cat` |\n|{}", Run::COLUMNS, "---|".repeat(6))?;
     let mut comparisons = String::new();
@@ -72,8 +82,38 @@ fn main() -> io::Result<()> {
         comparisons += &measure(work, command, input, &mut output)?;
     }
     write!(output, "\n{comparisons}")?;
+    if is_only("large") {
+        return Ok(());
+    }
     measure_comparison(folder.path(), &mut output)?;
     measure_charts(&mut output)
+}
+
+/// Measures each command on many servers in one namespace, and once on ten times as many.
+fn measure_growth(output: &mut impl Write) -> io::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let files = crowd::SERVERS.map(|servers| folder.path().join(format!("{servers}.yaml")));
+    for (file, servers) in files.iter().zip(crowd::SERVERS) {
+        let text: String = crowd::build_objects("team", servers).iter().map(|one| format!("---\n{one}\n")).collect();
+        fs::write(file, text)?;
+    }
+    writeln!(output, "{}", crowd::HEADING)?;
+    let (builds, mut comparisons) = (Build::all(), String::new());
+    for (work, words) in [
+        ("`check`", "check --no-exit-codes"),
+        ("`fix --diff`", "fix --diff"),
+        ("`audit --from-dump`", "audit --no-exit-codes -A --from-dump"),
+    ] {
+        let [mut few, mut many] = files
+            .each_ref()
+            .map(|file| builds.iter().map(|build| build_command(build, words, file)).collect::<Vec<Command>>());
+        let (few_runs, many_runs) = (run_fastest(&mut few, RUNS)?, run_fastest(&mut many, 1)?);
+        for (index, build) in builds.iter().enumerate() {
+            writeln!(output, "{}", crowd::format_row(work, &build.name, &few_runs[index], &many_runs[index]))?;
+        }
+        comparisons += &outputs::compare(work, &mut few)?;
+    }
+    writeln!(output, "\n{comparisons}")
 }
 
 /// Writes a row for each build. The ratios in brackets are to the first build. Returns the comparison of the builds' outputs.
@@ -92,8 +132,14 @@ fn measure(work: &str, words: &str, input: &Path, output: &mut impl Write) -> io
 }
 
 fn judge(build: &Build, words: &str, input: &Path) -> Command {
+    let mut command = build_command(build, words, input);
+    command.arg("--no-exit-codes");
+    command
+}
+
+fn build_command(build: &Build, words: &str, input: &Path) -> Command {
     let mut command = Command::new(&build.program);
-    command.args(words.split(' ')).arg(input).arg("--no-exit-codes").args(build.options());
+    command.args(words.split(' ')).arg(input).args(build.options());
     command
 }
 

@@ -5,7 +5,7 @@
 //! Plimsoll's TLS stack and certificate, and allows at once. Without etcd,
 //! kube-apiserver and kubectl (`make control-plane`) nothing is measured, and the output says so.
 //! `cargo bench --bench cluster -- crowds` leaves the first part out, and `-- creates` the second. `-- nodes` measures
-//! only the memory beside many nodes.
+//! only the memory beside many nodes, and `-- growth` only the create under a quota.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
 mod builds;
@@ -17,6 +17,8 @@ mod load;
 mod nodes;
 #[expect(dead_code, reason = "benches/check.rs uses the rest")]
 mod process;
+#[path = "cluster/quota.rs"]
+mod quota;
 #[expect(dead_code, reason = "the tests use all of it")]
 #[path = "../tests/it/support/mod.rs"]
 mod support;
@@ -82,6 +84,10 @@ fn main() -> io::Result<()> {
         webhook.await_index();
         webhooks.push(webhook);
     }
+    let (load, mut output) = (Load::new(cluster), io::stdout().lock());
+    if arguments.iter().any(|word| word == "growth") {
+        return quota::measure(&mut output, &load, &builds, &webhooks, &objects);
+    }
     let empty = EmptyHook::start(cluster, &builds[0].name);
     empty.cover(cluster, hook::NAME, &objects.scripted);
     hooks.insert(1, Hook { namespace: hook::NAME.to_owned(), process: Process::child(hook::NAME) });
@@ -89,13 +95,13 @@ fn main() -> io::Result<()> {
         store(cluster, &hook.namespace, &objects.surroundings);
         store_reader(cluster, &hook.namespace, &objects);
     }
-    let (load, mut output) = (Load::new(cluster), io::stdout().lock());
     if !arguments.iter().any(|word| word == "crowds") {
         measure_creates(&mut output, &load, &hooks, &objects)?;
     }
     if arguments.iter().any(|word| word == "creates") {
         return Ok(());
     }
+    quota::measure(&mut output, &load, &builds, &webhooks, &objects)?;
     let mut plimsoll = webhooks.pop().ok_or(io::ErrorKind::NotFound)?;
     drop((empty, webhooks));
     measure_crowd(&mut output, &plimsoll, &load, &objects)?;
@@ -198,7 +204,7 @@ fn measure_crowd(output: &mut impl Write, plimsoll: &Webhook, load: &Load, objec
     writeln!(output, "late look-ups: {}", late.and_then(|line| line.rsplit(' ').next()).unwrap_or("0"))
 }
 
-/// Adds workloads up to 10,000, and measures the webhook that followed them, and a new one that lists them.
+/// Adds Redis and other StatefulSets up to 10,000, and measures the webhook that followed them, and a new one that lists them.
 fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, objects: &Objects) -> io::Result<()> {
     for team in 0..10 {
         let namespace = plimsoll.cluster.namespace(&format!("team-{team}"));
@@ -211,7 +217,10 @@ fn measure_memory(output: &mut impl Write, plimsoll: &mut Webhook, load: &Load, 
     plimsoll.restart(options(&build), &build.name);
     plimsoll.await_index();
     let (took, listed) = (began.elapsed(), find_process(&build).peak_memory() >> 20);
-    writeln!(output, "\n10,000 workloads, 2,000 of them Redis: the hook peaks at {followed} MiB over the whole run")?;
+    writeln!(
+        output,
+        "\n10,000 StatefulSets, 2,000 of them Redis: the hook peaks at {followed} MiB over the whole run"
+    )?;
     writeln!(output, "a new one has indexed them after {took:.0?}, and peaks at {listed} MiB")
 }
 

@@ -105,7 +105,7 @@ impl Run {
         )
     }
 
-    fn megabytes(&self) -> f64 {
+    pub(crate) fn megabytes(&self) -> f64 {
         f64::from(u32::try_from(self.memory / 1000).unwrap_or(u32::MAX)) / 1000.0
     }
 }
