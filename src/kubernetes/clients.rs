@@ -13,8 +13,8 @@ use super::json;
 use super::kinds::Kind;
 use super::logins::{may_contain_redis_credentials, may_get_redis_credentials_from_secret};
 use super::object::{ObjectRef, Place, Pointer};
+use super::pod_facts::PodFacts;
 use super::proxy::Proxy;
-use super::selected_workloads::PodFacts;
 use crate::purpose::{ClientEvidence, Purpose, SettingNameHint};
 
 /// The name of the top-level JSON field under which a stub object stores a Redis client's `ClientFacts`. An audit keeps

@@ -28,6 +28,7 @@ mod names;
 mod object;
 mod owner;
 mod parse;
+mod pod_facts;
 mod printable;
 mod proxied_clients;
 mod proxy;
