@@ -366,7 +366,8 @@ impl WorkloadAdoptionPlan {
             (MaxmemoryAfterRollout::AddedByWebhook, None) => {
                 // Under `OnDelete`, this changes only the template.
                 let keeps_pods = subject.restart.as_ref().is_some_and(|restart| !restart.restarts);
-                let command = (keeps_pods && subject.workload_ref().group() == "apps")
+                let can_roll_out = matches!(subject.workload_ref().kind.as_str(), "StatefulSet" | "DaemonSet");
+                let command = (keeps_pods && can_roll_out && subject.workload_ref().group() == "apps")
                     .then(|| format!("kubectl rollout restart {target}"));
                 ("its next rollout makes its maxmemory permanent".to_owned(), command)
             }

@@ -115,7 +115,8 @@ impl Shape {
         }
         let mut controllers =
             vec![StatefulSet, StatefulSetOnDelete, Deployment, DeploymentRecreate, DaemonSet, DaemonSetSurge];
-        if owner == unknown {
+        // A ReplicaSet that has an owner is no workload.
+        if owner == user {
             controllers.push(ReplicaSet);
         }
         let controller = pick(state, &controllers);
