@@ -128,14 +128,17 @@ fn size(input: LoadInput) -> Option<Value> {
     let floors = FirstLimit { request: None, default_memory: Some(512 * MIB) };
     let floors = input.profile.reserves_for_full_fork_and_limits_buffers().then_some(floors);
     let sizes = RecommendedSizes::for_load(Load::validate_and_fill_defaults(input).ok()?, floors);
-    let mut set = build_stateful_set_fragment(&sizes, "a").body;
+    Some(complete_fragment(build_stateful_set_fragment(&sizes, "a").body, args))
+}
+
+fn complete_fragment(mut set: Value, args: &[&str]) -> Value {
     set["metadata"]["namespace"] = json!("shop");
     set["spec"]["replicas"] = json!(1);
     set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().truncate(1);
     let server = set.pointer_mut(CONTAINER).unwrap();
     server["image"] = json!("redis:7.4");
     server["args"].as_array_mut().unwrap().extend(args.iter().map(|word| json!(word)));
-    Some(set)
+    set
 }
 
 /// Returns the limit and the maxmemory.
@@ -151,6 +154,7 @@ fn running(object: &Value, data_mib: u64) -> QueriedServer {
 }
 
 /// Returns the audit's verdict on a bounded server.
+#[expect(clippy::unwrap_in_result, reason = "`None` is a verdict")]
 fn find_shortage(policies: &Policies, object: &Value) -> Option<MemoryShortage> {
     let workload = Workload::read(object, &Snapshot::complete([])).unwrap();
     let (Some(limit), Some(maxmemory)) = read_sizes(object) else { panic!("it is not bounded: {object}") };

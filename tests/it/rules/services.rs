@@ -42,7 +42,8 @@ fn a_service_that_also_selects_other_pods_is_reported_unless_it_names_the_port()
 #[test]
 fn in_a_cluster_the_name_of_the_master_must_exist() {
     const RULE: &str = "master-unreachable";
-    let following = |host: &str| outage("master-without-service", &[("redis-master", host)]);
+    let stored = ("name: book-copy,", "name: book-copy, uid: a,");
+    let following = |host: &str| outage("master-without-service", &[("redis-master", host), stored]);
     for host in ["redis-master", "redis-master.shop", "redis-master.shop.svc.cluster.local", "main-0.main"] {
         let found = messages(AUDIT, RULE, &following(host));
         assert!(found.len() == 1 && found[0].contains("no Service has the name"), "{host}: {found:?}");
@@ -50,7 +51,7 @@ fn in_a_cluster_the_name_of_the_master_must_exist() {
     for host in ["book-main-3f9a", "book-main-3f9a.shop.svc", "redis.example.com", "10.0.0.1", "main.unread.svc"] {
         assert_eq!(messages(AUDIT, RULE, &following(host)), [""; 0], "{host}");
     }
-    assert_eq!(messages(CHECK, RULE, &following("redis-master")), [""; 0], "files prove no absence");
-    let unsaved = outage("master-without-service", &[("kind: Service", "kind: Endpoints")]);
+    assert_eq!(messages(CHECK, RULE, &outage("master-without-service", &[])), [""; 0], "files prove no absence");
+    let unsaved = outage("master-without-service", &[("kind: Service", "kind: Endpoints"), stored]);
     assert_eq!(messages(AUDIT, RULE, &unsaved), [""; 0], "the dump has no Services");
 }
