@@ -1,6 +1,6 @@
 //! Finds the planned changes that endanger a running server, so that the next plan omits them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::danger::Danger;
@@ -139,7 +139,11 @@ impl PlannedFixes {
         let resolved: Vec<Danger> =
             creating.map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding))).collect();
         let mut restarting = BTreeMap::new();
-        let workloads = set.redis_workloads_with_image_aliases(Some(policies));
+        let mut workloads: BTreeMap<Option<DocumentId>, Vec<ManifestWorkload>> = BTreeMap::new();
+        for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
+            workloads.entry(set.find_document_id_for_workload(&workload, workload.name())).or_default().push(workload);
+        }
+        let changes = ChangesByDocument::new(&self.changes);
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !resolved.contains(danger));
         }
@@ -156,24 +160,19 @@ impl PlannedFixes {
             }
             // An operator's resource can have both Sentinels and servers. They restart in different runs.
             let is_for_component = matches!(danger, Danger::RestartsWithServers(_) | Danger::WaitsForMaxmemory);
-            let is_judged = |workload: &&ManifestWorkload| {
-                set.find_document_id_for_workload(workload, workload.name()) == Some(verdict.owner)
-                    && (!is_for_component || workload.workload.object == verdict.workload)
-            };
-            for change in self.list_changes_affecting_workload(verdict) {
+            let is_judged =
+                |workload: &&ManifestWorkload| !is_for_component || workload.workload.object == verdict.workload;
+            for change in changes.list_affecting_workload(verdict) {
                 let Some(name) = set.document(change.document).map(|document| &document.name) else { continue };
-                if workloads
-                    .iter()
-                    .filter(is_judged)
-                    .any(|workload| object_change_restarts_pods(workload, name, &change.old, &change.new))
-                {
+                let mut judged = workloads.get(&Some(verdict.owner)).into_iter().flatten().filter(is_judged);
+                if judged.any(|workload| object_change_restarts_pods(workload, name, &change.old, &change.new)) {
                     restarting.insert(change.key.clone(), danger.clone());
                 }
             }
         }
         verdicts.retain(|verdict| !verdict.dangers.is_empty());
         let has_new_finding = |verdict: &&EditVerdict| matches!(verdict.dangers.first(), Some(Danger::NewFinding(_)));
-        let with_new_findings: Vec<DocumentId> =
+        let with_new_findings: BTreeSet<DocumentId> =
             verdicts.iter().filter(has_new_finding).map(|verdict| verdict.owner).collect();
         let list_same_kind = |edited: &EditedWorkload| {
             if with_new_findings.contains(&edited.owner) {
@@ -184,8 +183,21 @@ impl PlannedFixes {
         };
         let judge =
             |state: &ManifestSet| judge_changed_workloads([&original, state], &random, policies, list_same_kind);
-        restarting.extend(self.attribute_dangers_by_undoing_changes(set, verdicts, judge));
+        restarting.extend(changes.attribute_dangers_by_undoing_changes(set, verdicts, judge));
         restarting
+    }
+}
+
+/// The changes to each document, with their positions among all changes.
+struct ChangesByDocument<'a>(BTreeMap<DocumentId, Vec<(usize, &'a ObjectChangeByFix)>>);
+
+impl<'a> ChangesByDocument<'a> {
+    fn new(changes: &'a [ObjectChangeByFix]) -> Self {
+        let mut by_document = Self(BTreeMap::new());
+        for (position, change) in changes.iter().enumerate() {
+            by_document.0.entry(change.document).or_default().push((position, change));
+        }
+        by_document
     }
 
     /// Undoes each workload's changes in reverse order, and attributes each danger to the change whose undoing removes
@@ -197,18 +209,21 @@ impl PlannedFixes {
         judge: impl Fn(&ManifestSet) -> Vec<EditVerdict>,
     ) -> BTreeMap<PlannedFindingKey, Danger> {
         let mut unresolved: Vec<_> =
-            verdicts.into_iter().map(|verdict| (self.list_changes_affecting_workload(&verdict), verdict)).collect();
+            verdicts.into_iter().map(|verdict| (self.list_affecting_workload(&verdict), verdict)).collect();
         let (mut culprits, mut state) = (BTreeMap::new(), set.clone_documents_and_origin());
         while !unresolved.is_empty() {
             for change in unresolved.iter().filter_map(|(changes, _)| changes.last()) {
                 state.replace_object_and_return_previous(change.document, Arc::clone(&change.old));
             }
             let current_verdicts = judge(&state);
+            let by_workload: BTreeMap<_, _> = current_verdicts
+                .iter()
+                .rev()
+                .map(|current| ((current.owner, current.workload.clone()), current))
+                .collect();
             unresolved.retain_mut(|(changes, verdict)| {
                 let Some(undone) = changes.pop() else { return false };
-                let current_verdict = current_verdicts
-                    .iter()
-                    .find(|current| current.owner == verdict.owner && current.workload == verdict.workload);
+                let current_verdict = by_workload.get(&(verdict.owner, verdict.workload.clone()));
                 let is_gone = |danger: &mut Danger| {
                     changes.is_empty() || current_verdict.is_none_or(|current| !current.dangers.contains(danger))
                 };
@@ -222,7 +237,8 @@ impl PlannedFixes {
     }
 
     /// Lists the changes to a workload and to the objects that affect it, in the order in which they were made.
-    fn list_changes_affecting_workload(&self, verdict: &EditVerdict) -> Vec<&ObjectChangeByFix> {
-        self.changes.iter().filter(|change| verdict.documents.contains(&change.document)).collect()
+    fn list_affecting_workload(&self, verdict: &EditVerdict) -> Vec<&'a ObjectChangeByFix> {
+        let changes = verdict.documents.iter().filter_map(|document| self.0.get(document)).flatten();
+        changes.copied().collect::<BTreeMap<_, _>>().into_values().collect()
     }
 }
