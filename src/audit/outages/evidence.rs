@@ -31,6 +31,8 @@ const CLAIM: &str = "PersistentVolumeClaim";
 pub(crate) struct OutageEvidence {
     /// The current time; for a cluster dump, the latest timestamp in the dump.
     pub(in crate::audit) now: Timestamp,
+    /// The latest timestamp of a dump's Pods, nodes and Events.
+    pub(in crate::audit) dump_time: Option<Timestamp>,
     /// The Pods of each workload, keyed by Pod name. A bare Pod counts as its own workload.
     pods: HashMap<ObjectRef, BTreeMap<String, Value>>,
     /// The names of all Pods, for each namespace whose Pods were read.
@@ -39,13 +41,20 @@ pub(crate) struct OutageEvidence {
     /// The conditions of each node; empty if nodes were not read.
     pub(super) nodes: HashMap<String, Value>,
     /// The Events that were read, keyed by namespace.
-    events: HashMap<String, Vec<Event>>,
+    events: HashMap<String, NamespaceEvents>,
     /// The objects whose Events were already requested.
     objects_with_requested_events: BTreeSet<ObjectRef>,
     /// The error that a list request for Events returned, if any.
     pub(crate) events_error: Option<ReadError>,
     /// The namespaces whose Pods could not be listed.
     pub(in crate::audit) unreadable_namespaces: BTreeSet<String>,
+}
+
+#[derive(Default)]
+struct NamespaceEvents {
+    all: Vec<Event>,
+    /// The name of each Event's object, with the Event's position in `all`.
+    by_object_name: BTreeSet<(String, usize)>,
 }
 
 /// The Pods and unbound claims that were listed in one namespace.
@@ -56,18 +65,25 @@ struct NamespaceListing<'a> {
 }
 
 impl OutageEvidence {
-    pub(crate) fn from_cluster_dump(dump: &ManifestSet, workloads: &[MonitoredWorkload]) -> Self {
-        let mut evidence = Self::default();
+    /// If an earlier batch has found the `dump_time`, only the namespaces of `workloads` are read.
+    pub(crate) fn from_cluster_dump(
+        dump: &ManifestSet,
+        workloads: &[MonitoredWorkload],
+        dump_time: Option<Timestamp>,
+    ) -> Self {
+        let mut evidence = Self { now: dump_time.unwrap_or_default(), ..Self::default() };
+        let namespaces: BTreeSet<&str> = workloads.iter().map(|workload| workload.name.namespace.as_str()).collect();
+        let is_wanted =
+            |object: &&Value| dump_time.is_none() || namespaces.contains(text_at(object, "/metadata/namespace"));
         // An empty list leaves no trace in a dump, so a dump with Events is assumed to include all Pods too.
         let has_pods = dump.objects_of_kind("Pod").chain(dump.objects_of_kind("Event")).next().is_some();
         for workload in workloads {
-            evidence.advance_now_to_latest_timestamp(workload.stored.as_ref().unwrap_or(&workload.resource));
             evidence.pods.entry(workload.name.clone()).or_default();
             if has_pods {
                 evidence.pod_names_by_namespace.entry(workload.name.namespace.clone()).or_default();
             }
         }
-        for pod in dump.objects_of_kind("Pod") {
+        for pod in dump.objects_of_kind("Pod").filter(is_wanted) {
             evidence.advance_now_to_latest_timestamp(pod);
             evidence.add_pod(pod);
         }
@@ -75,12 +91,16 @@ impl OutageEvidence {
             evidence.advance_now_to_latest_timestamp(node);
             evidence.nodes.extend([extract_node_name_and_conditions(node)]);
         }
-        for claim in dump.objects_of_kind(CLAIM).filter(|claim| is_claim_unbound(claim)) {
+        for claim in dump.objects_of_kind(CLAIM).filter(is_wanted).filter(|claim| is_claim_unbound(claim)) {
             evidence.unbound_claims.insert(ObjectRef::of(claim), claim.clone());
         }
-        for event in dump.objects_of_kind("Event").filter_map(Event::from_json) {
+        for event in dump.objects_of_kind("Event").filter(is_wanted).filter_map(Event::from_json) {
             evidence.now = evidence.now.max(event.last_seen);
-            evidence.events.entry(event.regarding.namespace.clone()).or_default().push(event);
+            evidence.add_event(event);
+        }
+        evidence.dump_time = Some(evidence.now);
+        for workload in workloads {
+            evidence.advance_now_to_latest_timestamp(workload.stored.as_ref().unwrap_or(&workload.resource));
         }
         evidence
     }
@@ -152,7 +172,7 @@ impl OutageEvidence {
             match events {
                 Ok(events) => {
                     for event in events {
-                        self.events.entry(event.regarding.namespace.clone()).or_default().push(event);
+                        self.add_event(event);
                     }
                 }
                 // The RBAC permission may be missing in only one namespace, so the other lists continue.
@@ -167,6 +187,12 @@ impl OutageEvidence {
 
     fn is_unready_past_grace_period(&self, pod: &Value) -> bool {
         unready_since(pod, None).is_some_and(|since| !is_within_grace_period(since, self.now))
+    }
+
+    fn add_event(&mut self, event: Event) {
+        let events = self.events.entry(event.regarding.namespace.clone()).or_default();
+        events.by_object_name.insert((event.regarding.name.clone(), events.all.len()));
+        events.all.push(event);
     }
 
     fn add_pod(&mut self, pod: &Value) {
@@ -216,8 +242,13 @@ impl OutageEvidence {
         })
     }
 
-    pub(super) fn events_in_namespace(&self, namespace: &str) -> &[Event] {
-        self.events.get(namespace).map_or(&[], Vec::as_slice)
+    /// Lists the Events of the objects whose names begin with `prefix`, in the order in which they were read.
+    pub(super) fn list_events_by_name_prefix(&self, namespace: &str, prefix: &str) -> Vec<&Event> {
+        let Some(events) = self.events.get(namespace) else { return Vec::new() };
+        let later = events.by_object_name.range((prefix.to_owned(), 0)..);
+        let positions: BTreeSet<usize> =
+            later.take_while(|(name, _)| name.starts_with(prefix)).map(|(_, position)| *position).collect();
+        positions.into_iter().filter_map(|position| events.all.get(position)).collect()
     }
 
     /// Lists the raw messages of a Pod's Events since a Unix time, the latest first.
@@ -228,7 +259,7 @@ impl OutageEvidence {
     /// Lists a Pod's Events since a Unix time, the latest first.
     pub(super) fn list_events_of_pod(&self, pod: &PodState, since_unix_seconds: i64) -> Vec<&Event> {
         let object = json!({"kind": "Pod", "metadata": {"name": pod.name.name, "uid": pod.uid}});
-        let all = self.events_in_namespace(&pod.name.namespace).iter();
+        let all = self.list_events_by_name_prefix(&pod.name.namespace, &pod.name.name).into_iter();
         let mut events: Vec<&Event> = all
             .filter(|event| event.is_about_object(&object) && event.last_seen.as_second() >= since_unix_seconds)
             .collect();
@@ -238,7 +269,8 @@ impl OutageEvidence {
 
     /// Lists an object's Events that have one of these reasons, the latest first.
     pub(super) fn list_events_with_reasons(&self, object: &Value, reasons: &[&str]) -> Vec<&Event> {
-        let all = self.events_in_namespace(text_at(object, "/metadata/namespace")).iter();
+        let name = ObjectRef::of(object);
+        let all = self.list_events_by_name_prefix(&name.namespace, &name.name).into_iter();
         let mut events: Vec<&Event> =
             all.filter(|event| reasons.contains(&event.reason.as_str()) && event.is_about_object(object)).collect();
         events.sort_by_key(|event| std::cmp::Reverse(event.last_seen));

@@ -152,12 +152,11 @@ impl<'a> WorkloadHealth<'a> {
     /// Lists the Events of the workload and of its ReplicaSets.
     fn list_workload_events(&self) -> impl Iterator<Item = &'a Event> + use<'a> {
         let MonitoredWorkload { name, stored, .. } = self.subject;
-        self.evidence.events_in_namespace(&name.namespace).iter().filter(move |event| {
+        self.evidence.list_events_by_name_prefix(&name.namespace, &name.name).into_iter().filter(move |event| {
             if event.regarding.kind == name.kind {
                 return stored.as_ref().is_some_and(|stored| event.is_about_object(stored));
             }
-            event.regarding.name.starts_with(&name.name)
-                && list_possible_owning_workloads(&event.regarding).contains(name)
+            list_possible_owning_workloads(&event.regarding).contains(name)
         })
     }
 
@@ -165,13 +164,10 @@ impl<'a> WorkloadHealth<'a> {
     fn find_idle_operator_outage(&self) -> Option<Outage> {
         let MonitoredWorkload { resource, name, stored, .. } = self.subject;
         let created = creation_time(resource)?;
+        let pods = self.evidence.pod_names_in_namespace(&name.namespace)?;
         // Another version of the operator may give its workloads other names.
-        let has_pod = self
-            .evidence
-            .pod_names_in_namespace(&name.namespace)?
-            .iter()
-            .any(|pod| pod.contains(text_at(resource, "/metadata/name")));
-        if stored.is_some() || has_pod || !self.pods.is_empty() || self.is_within_grace_period(Some(created)) {
+        let has_pod = || pods.iter().any(|pod| pod.contains(text_at(resource, "/metadata/name")));
+        if stored.is_some() || !self.pods.is_empty() || self.is_within_grace_period(Some(created)) || has_pod() {
             return None;
         }
         let reason =

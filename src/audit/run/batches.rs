@@ -72,6 +72,8 @@ pub(super) struct AuditResults {
     pub(super) servers_without_workload: Vec<(Workload, WorkloadHistory)>,
     pub(super) cause_search: IncidentCauseSearch,
     pub(super) events_error: Option<ReadError>,
+    /// The time at which a dump was saved, as the first batch found it.
+    pub(super) dump_time: Option<Timestamp>,
 }
 
 impl AuditResults {
@@ -84,7 +86,8 @@ impl AuditResults {
     ) {
         let LiveQueryResults { servers_without_workload: alone, mut verdicts } = queried;
         let session = inputs.session.as_ref();
-        let mut evidence = gather_outage_evidence(session, set, workloads);
+        let mut evidence = gather_outage_evidence(session, set, workloads, self.dump_time);
+        self.dump_time = evidence.dump_time;
         if let Some(ClusterSession { runtime, reader }) = session {
             let restarted = list_pods_with_unexplained_restarts(workloads, &inputs.pods, evidence.now);
             runtime.block_on(evidence.read_events_of_objects(reader, restarted));

@@ -47,6 +47,7 @@ impl AuditRun<'_> {
             servers_without_workload: alone,
             events_error,
             cause_search: inquiry,
+            ..
         } = self.judge_in_batches(set, command)?;
         if let Some(error) = events_error {
             let message =

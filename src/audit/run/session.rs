@@ -16,11 +16,12 @@ pub(super) fn gather_outage_evidence(
     session: Option<&ClusterSession>,
     set: &ManifestSet,
     workloads: &[ManifestWorkload],
+    dump_time: Option<jiff::Timestamp>,
 ) -> OutageEvidence {
     let mut subjects: Vec<MonitoredWorkload> =
         workloads.iter().filter_map(MonitoredWorkload::from_manifest_workload).collect();
     let Some(ClusterSession { runtime, reader }) = session else {
-        return OutageEvidence::from_cluster_dump(set, &subjects);
+        return OutageEvidence::from_cluster_dump(set, &subjects, dump_time);
     };
     subjects.retain(MonitoredWorkload::may_lack_ready_pods);
     let mut evidence = runtime.block_on(OutageEvidence::read_from_cluster(reader, &subjects));
