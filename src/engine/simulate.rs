@@ -12,7 +12,7 @@ use super::request::maker::usual_user;
 use super::request::sender::Sender;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{Hook, Judged, Operation, Request, Verdict};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Snapshot, is_kruise_in_place_update};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, Snapshot, is_kruise_in_place_update, json};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Finding, SettingGroup, setting_group_of_rule};
@@ -134,6 +134,28 @@ impl<'a> Simulation<'a> {
         resolution
     }
 
+    /// Answers a look-up. A workload gets only the Services, budgets and autoscalers that may be its own.
+    fn answer(&self, lookup: &Lookup, object: &Value, old: Option<&Arc<Value>>) -> Seen<Vec<Arc<Value>>> {
+        let Lookup::All(kind, namespace) = lookup else { return self.inventory.answer(lookup) };
+        let name = ObjectRef::of(object);
+        if Kind::of(&name).and_then(|kind| kind.template) != Some("/spec/template")
+            || object["spec"]["template"].is_null()
+        {
+            return self.inventory.answer(lookup);
+        }
+        let search = if **kind == Kind::VERTICAL_POD_AUTOSCALER {
+            Search::stating([name.name.as_str()])
+        } else if **kind == Kind::SERVICE || **kind == Kind::POD_DISRUPTION_BUDGET {
+            let versions = [object].into_iter().chain(old.map(|old| &**old));
+            let labels =
+                versions.filter_map(|version| json::at(version, "/spec/template/metadata/labels")?.as_object());
+            Search::selecting(namespace, labels).or_pod_of(&name.name)
+        } else {
+            return self.inventory.answer(lookup);
+        };
+        self.inventory.search(lookup, &search).map(|objects| objects.into_iter().cloned().collect())
+    }
+
     fn simulate_mutation(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> SimulatedMutation {
         // A real request has no planned values in its Pod template, and the policy may refuse to plan them again.
         let object = &if old.is_some() {
@@ -155,9 +177,9 @@ impl<'a> Simulation<'a> {
         }
         let mut mutation = self.start(Hook::Mutate, request.clone(), seen);
         for lookup in self.references {
-            mutation.record(lookup.clone(), self.inventory.answer(lookup));
+            mutation.record(lookup.clone(), self.answer(lookup, object, old));
         }
-        let verdict = mutation.finish(&mut |lookup| self.inventory.answer(lookup));
+        let verdict = mutation.finish(&mut |lookup| self.answer(lookup, object, old));
         SimulatedMutation { request, verdict, seen: mutation.into_seen() }
     }
 
@@ -170,7 +192,7 @@ impl<'a> Simulation<'a> {
         }
         let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
-        let verdict = self.start(Hook::Validate, request, seen).finish(&mut |lookup| self.inventory.answer(lookup));
+        let verdict = self.start(Hook::Validate, request, seen).finish(&mut |lookup| self.answer(lookup, object, old));
         let findings = verdict.judged.iter().map(|judged| &judged.finding);
         let mut withheld: Vec<Finding> = findings.filter(|finding| awaits_adoption(finding)).cloned().collect();
         let keeps_request =

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::lookup::Lookup;
 use super::object::ObjectRef;
+use super::search::Search;
 use crate::budget::Budget;
 
 /// The result of a look-up. A forbidden or failed look-up is [`Seen::Unknown`], never [`Seen::Absent`].
@@ -27,14 +28,22 @@ impl<T> Seen<T> {
             Self::Absent | Self::Unknown(_) => None,
         }
     }
+
+    pub(crate) fn map<U>(self, convert: impl FnOnce(T) -> U) -> Seen<U> {
+        match self {
+            Self::Found(value) => Seen::Found(convert(value)),
+            Self::Absent => Seen::Absent,
+            Self::Unknown(needs) => Seen::Unknown(needs),
+        }
+    }
 }
 
-impl<'a, T> Seen<&'a [T]> {
+impl<T: Default> Seen<T> {
     /// Returns the objects of a list, which is empty if it is absent; `None` if it is unknown.
-    pub(crate) fn listed(self) -> Option<&'a [T]> {
+    pub(crate) fn listed(self) -> Option<T> {
         match self {
             Self::Found(objects) => Some(objects),
-            Self::Absent => Some(&[]),
+            Self::Absent => Some(T::default()),
             Self::Unknown(_) => None,
         }
     }
@@ -45,6 +54,12 @@ pub trait Inventory {
     /// Returns the objects that the inventory has for `lookup`, without fetching anything. An empty list is `Absent`.
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]>;
 
+    /// Returns at least those objects of `list` that `search` wants, in the list's order. The result is `Absent` only
+    /// if the whole list is empty. An inventory without an index returns all objects.
+    fn search(&self, list: &Lookup, _search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        self.look(list).map(|objects| objects.iter().collect())
+    }
+
     /// Returns the work and memory budget shared by all models that are built with this inventory; `None` if each model
     /// has only its own limit.
     fn budget(&self) -> Option<&Budget> {
@@ -53,11 +68,7 @@ pub trait Inventory {
 
     /// Returns the result of [`Inventory::look`] as an owned value, which the caller can keep.
     fn answer(&self, lookup: &Lookup) -> Seen<Vec<Arc<Value>>> {
-        match self.look(lookup) {
-            Seen::Found(objects) => Seen::Found(objects.to_vec()),
-            Seen::Absent => Seen::Absent,
-            Seen::Unknown(needs) => Seen::Unknown(needs),
-        }
+        self.look(lookup).map(<[_]>::to_vec)
     }
 
     /// Looks up one object by its name.

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::inventory::{Inventory, Seen};
 use super::lookup::Lookup;
 use super::object::ObjectRef;
+use super::search::Search;
 use crate::budget::Budget;
 
 /// A view of another inventory in which one object is replaced or hidden.
@@ -50,6 +51,13 @@ impl Inventory for Layered<'_> {
             Some(object) => Seen::Found(std::slice::from_ref(object)),
             None => Seen::Absent,
         }
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        if self.list.as_ref() == Some(list) {
+            return self.look(list).map(|objects| objects.iter().collect());
+        }
+        self.base.search(list, search)
     }
 
     fn budget(&self) -> Option<&Budget> {

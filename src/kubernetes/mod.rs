@@ -35,6 +35,7 @@ mod proxy;
 mod quantity;
 mod recorder;
 mod redis_words;
+mod search;
 mod secret;
 mod selected_workloads;
 mod selector;
@@ -93,6 +94,9 @@ pub(crate) use self::redis_words::{
     has_cluster_bus_port, has_container_named_after_redis, has_redis_keyword, has_redis_or_dragonfly_keyword,
     may_be_exposed_outside_cluster,
 };
+#[doc(hidden)]
+pub use self::search::Search;
+pub(crate) use self::search::{ListIndex, POD_INDEX, POD_NAME};
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};
 pub(crate) use self::selected_workloads::{LabelledWorkload, WorkloadsByLabel};
 pub(crate) use self::selector::{SelectorOperator, hash_each_label, selector_matches_labels, service_selects_labels};

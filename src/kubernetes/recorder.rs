@@ -10,36 +10,46 @@ use super::inventory::{Inventory, Seen};
 use super::json;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
+use super::search::Search;
 use crate::budget::Budget;
 
 /// A wrapper around an inventory that records every look-up. One is created for each model that is parsed.
 pub(crate) struct LookupRecorder<'a> {
     inventory: &'a dyn Inventory,
     recording: RefCell<RecordedLookups>,
+    keeps_results: bool,
 }
 
 /// The look-ups made while parsing a model, with their results: all that the model depends on besides its own object.
 #[derive(Debug, Default)]
 pub(crate) struct RecordedLookups(BTreeMap<Lookup, RecordedResult>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct RecordedResult {
-    seen: Seen<Vec<Arc<Value>>>,
+    /// The whole result; `None` if the list was only searched.
+    seen: Option<Seen<Vec<Arc<Value>>>>,
+    searches: Vec<(Search, Seen<Vec<Arc<Value>>>)>,
     /// True if the look-up is worth a request to the API server; false if the model uses its result only when the
     /// inventory already has it.
     is_needed: bool,
 }
 
 impl<'a> LookupRecorder<'a> {
+    /// Records which look-ups are made, without copying their results.
     pub(crate) fn new(inventory: &'a dyn Inventory) -> Self {
-        Self { inventory, recording: RefCell::default() }
+        Self { inventory, recording: RefCell::default(), keeps_results: false }
+    }
+
+    /// Also records the results, for [`Self::into_recording`].
+    pub(crate) fn keeping_results(inventory: &'a dyn Inventory) -> Self {
+        Self { keeps_results: true, ..Self::new(inventory) }
     }
 
     /// Returns an object if the inventory already has it, and otherwise `None`. The look-up is recorded as optional, so
     /// no door fetches the object.
     pub(crate) fn get_object_without_requesting_fetch(&self, object: ObjectRef) -> Option<&'a Value> {
         let lookup = Lookup::Object(object);
-        self.record_lookup(&lookup, false);
+        self.record_lookup(&lookup, None, false);
         self.inventory.first(&lookup).found()
     }
 
@@ -53,23 +63,35 @@ impl<'a> LookupRecorder<'a> {
         self.recording.into_inner()
     }
 
-    fn record_lookup(&self, lookup: &Lookup, is_worth_fetching: bool) {
+    fn record_lookup(&self, lookup: &Lookup, search: Option<&Search>, is_worth_fetching: bool) {
         let mut recording = self.recording.borrow_mut();
-        if let Some(recorded) = recording.0.get_mut(lookup) {
-            recorded.is_needed |= is_worth_fetching;
-        } else {
-            recording.0.insert(
-                lookup.clone(),
-                RecordedResult { seen: self.inventory.answer(lookup), is_needed: is_worth_fetching },
-            );
+        if !recording.0.contains_key(lookup) {
+            recording.0.insert(lookup.clone(), RecordedResult::default());
+        }
+        let Some(recorded) = recording.0.get_mut(lookup) else { return };
+        recorded.is_needed |= is_worth_fetching;
+        if !self.keeps_results {
+            return;
+        }
+        if let Some(search) = search {
+            recorded.searches.retain(|(earlier, _)| earlier != search);
+            let found = self.inventory.search(lookup, search).map(|objects| objects.into_iter().cloned().collect());
+            recorded.searches.push((search.clone(), found));
+        } else if recorded.seen.is_none() {
+            recorded.seen = Some(self.inventory.answer(lookup));
         }
     }
 }
 
 impl Inventory for LookupRecorder<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        self.record_lookup(lookup, true);
+        self.record_lookup(lookup, None, true);
         self.inventory.look(lookup)
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        self.record_lookup(list, Some(search), true);
+        self.inventory.search(list, search)
     }
 
     fn budget(&self) -> Option<&Budget> {
@@ -80,8 +102,7 @@ impl Inventory for LookupRecorder<'_> {
 impl RecordedLookups {
     /// Yields the recorded look-ups whose result in `inventory` differs from the recorded result.
     pub(crate) fn find_lookups_whose_result_changed(&self, inventory: &dyn Inventory) -> impl Iterator<Item = &Lookup> {
-        let changed =
-            self.0.iter().filter(|(lookup, recorded)| !recorded.equals_current_result(inventory.look(lookup)));
+        let changed = self.0.iter().filter(|(lookup, recorded)| !recorded.is_unchanged(lookup, inventory));
         changed.map(|(lookup, _)| lookup)
     }
 
@@ -89,7 +110,8 @@ impl RecordedLookups {
     pub(crate) fn budget_bytes_remaining_if_recording_fits(&self, mut budget_bytes: usize) -> Option<usize> {
         for (lookup, recorded) in &self.0 {
             budget_bytes = budget_bytes.checked_sub(lookup.estimate_memory_bytes())?;
-            if let Seen::Found(objects) = &recorded.seen {
+            for seen in recorded.seen.iter().chain(recorded.searches.iter().map(|(_, seen)| seen)) {
+                let Seen::Found(objects) = seen else { continue };
                 budget_bytes = objects
                     .iter()
                     .try_fold(budget_bytes, |budget_bytes, object| json::left_after(object, budget_bytes))?;
@@ -100,16 +122,27 @@ impl RecordedLookups {
 }
 
 impl RecordedResult {
-    fn equals_current_result(&self, current: Seen<&[Arc<Value>]>) -> bool {
-        match (current, &self.seen) {
-            (Seen::Found(current), Seen::Found(recorded)) => {
-                current.len() == recorded.len()
-                    && current.iter().zip(recorded).all(|(current, recorded)| json::equal(current, recorded))
-            }
-            (Seen::Absent, Seen::Absent) => true,
-            (Seen::Unknown(current), Seen::Unknown(recorded)) => current == *recorded,
-            _ => false,
+    fn is_unchanged(&self, lookup: &Lookup, inventory: &dyn Inventory) -> bool {
+        self.seen.as_ref().is_none_or(|seen| is_same_result(inventory.look(lookup).map(<[_]>::iter), seen))
+            && self
+                .searches
+                .iter()
+                .all(|(search, seen)| is_same_result(inventory.search(lookup, search).map(Vec::into_iter), seen))
+    }
+}
+
+fn is_same_result<'a>(
+    current: Seen<impl ExactSizeIterator<Item = &'a Arc<Value>>>,
+    recorded: &Seen<Vec<Arc<Value>>>,
+) -> bool {
+    match (current, recorded) {
+        (Seen::Found(current), Seen::Found(recorded)) => {
+            current.len() == recorded.len()
+                && current.zip(recorded).all(|(current, recorded)| json::equal(current, recorded))
         }
+        (Seen::Absent, Seen::Absent) => true,
+        (Seen::Unknown(current), Seen::Unknown(recorded)) => current == *recorded,
+        _ => false,
     }
 }
 
@@ -125,7 +158,7 @@ mod tests {
     #[test]
     fn a_peek_is_not_fetched_but_detects_a_change() {
         let mut snapshot = Snapshot::new();
-        let recorder = LookupRecorder::new(&snapshot);
+        let recorder = LookupRecorder::keeping_results(&snapshot);
         for (asked, peeked) in [("b", "a"), ("a", "c"), ("b", "b")] {
             let _ =
                 (recorder.object(&config_map(asked)), recorder.get_object_without_requesting_fetch(config_map(peeked)));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::{Inventory, Kind, Lookup, ObjectRef, Seen, has_container_named_after_redis, text_at};
+use super::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, has_container_named_after_redis, text_at};
 use crate::budget::Budget;
 
 pub(crate) struct WithMasters<'a> {
@@ -43,6 +43,13 @@ impl Inventory for WithMasters<'_> {
                 None => self.inner.look(lookup),
             },
             _ => self.inner.look(lookup),
+        }
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        match list {
+            Lookup::All(kind, _) if **kind == Kind::REDIS_CANDIDATES => Seen::Found(self.masters.iter().collect()),
+            _ => self.inner.search(list, search),
         }
     }
 

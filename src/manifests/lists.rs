@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::document::ManifestDocument;
-use crate::kubernetes::{ClientFacts, Kind, Lookup, Seen, text_at};
+use crate::kubernetes::{ClientFacts, Kind, ListIndex, Lookup, Search, Seen, text_at};
 
 /// The objects of one Kubernetes kind, grouped by namespace.
 pub(super) struct ObjectsByNamespace {
@@ -19,6 +19,7 @@ struct NamespaceObjects {
     /// The indices, among all documents of the manifest set, of this namespace's objects of one kind.
     positions: Vec<usize>,
     objects: OnceLock<Vec<Arc<Value>>>,
+    index: OnceLock<ListIndex>,
 }
 
 impl ObjectsByNamespace {
@@ -49,9 +50,27 @@ impl ObjectsByNamespace {
         if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) }
     }
 
+    /// Returns the objects in `namespace` that `search` may want.
+    pub(super) fn search_namespace(
+        &self,
+        namespace: &str,
+        documents: &[ManifestDocument],
+        search: &Search,
+    ) -> Seen<Vec<&Arc<Value>>> {
+        let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
+        self.get_objects_in_namespace(namespace, documents).map(|objects| {
+            let index = list.index.get_or_init(|| ListIndex::new(objects.iter().map(|object| &**object)));
+            index.find(search).into_iter().filter_map(|position| objects.get(position)).collect()
+        })
+    }
+
+    /// Frees the lists of single namespaces. Each batch of an audit would parse a list of all namespaces again.
     pub(super) fn free_parsed_objects(&mut self) {
-        for list in self.by_namespace.values_mut() {
-            list.objects.take();
+        for (namespace, list) in &mut self.by_namespace {
+            if namespace != Lookup::ALL_NAMESPACES {
+                list.objects.take();
+                list.index.take();
+            }
         }
     }
 

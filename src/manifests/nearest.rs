@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::document::ManifestDocument;
 use super::set::{ManifestSet, parent_folder_of_path};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, hash_each_label, text_at};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, hash_each_label};
 
 /// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
 /// file.
@@ -40,12 +40,9 @@ impl<'a> NearestFileInventory<'a> {
             .set
             .documents_named(secret)
             .filter(|other| parent_folder_of_path(&other.file) == parent_folder_of_path(&nearest.file));
-        let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
         !self.is_from_cluster()
             && beside.take(2).count() == 1
-            && !makers.any(|maker| {
-                maker.name.name == secret.name || text_at(maker.load_object(), "/spec/target/name") == secret.name
-            })
+            && self.set.makers_of_secret(&secret.name).next().is_none()
     }
 
     /// Finds a Secret in the document's namespace, or else the `SealedSecret` or `ExternalSecret` that creates the
@@ -57,11 +54,7 @@ impl<'a> NearestFileInventory<'a> {
         {
             return Some(secret);
         }
-        let mut makers = self.set.documents_of_kind("ExternalSecret").chain(self.set.documents_of_kind("SealedSecret"));
-        let maker = makers.find(|maker| {
-            maker.name.namespace == *namespace
-                && (maker.name.name == secret_name || text_at(maker.load_object(), "/spec/target/name") == secret_name)
-        })?;
+        let maker = self.set.makers_of_secret(secret_name).find(|maker| maker.name.namespace == *namespace)?;
         self.find_named_document_in_nearest_file(&maker.name)
     }
 
@@ -111,6 +104,15 @@ impl Inventory for NearestFileInventory<'_> {
             // The object has disappeared from its file since the file was first read.
             Some(value) if value.is_null() => Seen::Absent,
             Some(value) => Seen::Found(std::slice::from_ref(value)),
+        }
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        match list {
+            Lookup::All(kind, _) if self.may_partial_set_omit_pdb_or_network_policy(kind, list) => {
+                Seen::Unknown(list.needs())
+            }
+            _ => self.set.search(list, search),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use serde_json::Value;
 
@@ -22,13 +22,16 @@ use crate::engine::{
     self, FixTrust, FixableFinding, IGNORE_REASON, Judged, LateStart, OwnerRelation, Provenance, ResourceComponent,
     with_operator_settings_unknown,
 };
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer, Search};
 use crate::operators::{Component, FieldNote};
 use crate::policy::{IgnoredRule, Policies, Target, labels_of};
 use crate::purpose::KnownPurpose;
 use crate::rules::IGNORE;
-use crate::workload::{Peer, Surroundings, Workload, find_ties};
+use crate::workload::{ModelCache, Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
+
+/// The models that judging reads. All workloads share them, because neighbours and rounds of fixes read the same ones.
+static MODELS: LazyLock<ModelCache> = LazyLock::new(ModelCache::default);
 
 /// A Redis workload among the manifests, or a component that an operator creates from a custom resource among them.
 pub(crate) struct ManifestWorkload<'a> {
@@ -78,30 +81,12 @@ impl ManifestSet {
 /// Records in each workload how it relates to the Sentinels of other workloads.
 fn link_workloads_to_their_sentinels(workloads: &mut [ManifestWorkload]) {
     let peers: Vec<Peer> = workloads.iter().map(|workload| workload.workload.peer()).collect();
-    let ties = find_ties(
-        &peers,
-        |server, sentinels, host| {
-            is_server_monitored_at_host(peers.get(server), workloads.get(server), workloads.get(sentinels), host)
-        },
-        |viewer_index, target_index| name_lookup_from_viewer_finds_target(workloads, viewer_index, target_index),
-    );
+    let sources: Vec<_> = workloads.iter().map(|workload| (&**workload.object(), workload.inventory())).collect();
+    let ties =
+        find_ties(&peers, &sources, |viewer, target| name_lookup_from_viewer_finds_target(workloads, viewer, target));
     for (workload, ties) in workloads.iter_mut().zip(ties) {
         workload.workload.tie(&ties);
     }
-}
-
-/// Returns true if `host`, which `sentinels` monitor, is an address of `server`. Returns false if any argument is
-/// `None`.
-fn is_server_monitored_at_host<'a>(
-    server_as_peer: Option<&Peer>,
-    server: Option<&ManifestWorkload<'a>>,
-    sentinels: Option<&ManifestWorkload<'a>>,
-    host: &str,
-) -> bool {
-    let (Some(server_as_peer), Some(server), Some(sentinels)) = (server_as_peer, server, sentinels) else {
-        return false;
-    };
-    server.is_monitored_by_sentinels_at_host(server_as_peer, sentinels, host)
 }
 
 /// Returns true if the workload at `viewer_index` resolves the name of the workload at `target_index` to that workload.
@@ -159,13 +144,6 @@ impl<'a> ManifestWorkload<'a> {
             OwnerRelation::Child => Vec::new(),
             owner_relation => vec![Self { owner_relation, ..new(Arc::unwrap_or_clone(workload), None) }],
         }
-    }
-
-    /// Returns true if `host`, which `sentinels` monitor, is a server of this workload, as resolved from the Sentinels'
-    /// manifest.
-    fn is_monitored_by_sentinels_at_host(&self, self_as_peer: &Peer, sentinels: &Self, host: &str) -> bool {
-        self_as_peer.answers_to(self.object(), host, &sentinels.document.name.namespace, sentinels.inventory())
-            && sentinels.name_lookup_finds_workload(self)
     }
 
     /// Returns true if looking up the name of `target` from this workload finds `target`. The same name in another
@@ -279,9 +257,9 @@ impl<'a> ManifestWorkload<'a> {
             }
         }
         let labels = self.workload.template.join("metadata/labels");
-        for service in
-            self.inventory.manifest_set().namespace_services_that_may_select_redis(&self.document.name.namespace)
-        {
+        let namespace = &self.document.name.namespace;
+        let search = Search::selecting(namespace, labels.find(self.object()).and_then(Value::as_object));
+        for service in self.manifest_set().search_service_documents(namespace, &search) {
             let selector = service.load_object().pointer("/spec/selector").and_then(Value::as_object);
             let mut pairs = selector.into_iter().flatten();
             let selects = pairs.all(|(key, value)| labels.key(key).find(self.object()) == Some(value));
@@ -424,6 +402,7 @@ impl<'a> ManifestWorkload<'a> {
             parent_chart: chart.parent.as_ref(),
             values: chart.values.as_ref(),
             unread_keys: &chart.unread_keys,
+            models: Some(LazyLock::force(&MODELS)),
             ..Provenance::default()
         }
     }

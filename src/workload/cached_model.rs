@@ -36,7 +36,7 @@ impl CachedModel {
         inventory: &dyn Inventory,
         scripts: Option<&ScriptCache>,
     ) -> (Reading, Option<Self>) {
-        let recorder = LookupRecorder::new(inventory);
+        let recorder = LookupRecorder::keeping_results(inventory);
         let Some(pod) = PodContext::from_workload_object(object, &recorder, scripts) else {
             return (Reading::NotRedis, None);
         };

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::fact::Fact;
 use super::start::pod::PodContext;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen, json, selector_matches_labels};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, json, selector_matches_labels};
 use crate::needs::Needs;
 
 /// The PodDisruptionBudget API version that Kubernetes 1.25 removed (kubernetes.io, "Deprecated API Migration Guide").
@@ -22,12 +22,12 @@ pub(crate) fn find_covering_pdbs_if_several_replicas(
         return Fact::Unset;
     }
     let lookup = Lookup::All(&Kind::POD_DISRUPTION_BUDGET, pod.namespace.to_owned());
-    let budgets = match pod.inventory.look(&lookup) {
+    let labels = json::at(pod.template, "/metadata/labels").and_then(Value::as_object);
+    let budgets = match pod.inventory.search(&lookup, &Search::selecting(pod.namespace, labels)) {
         Seen::Found(budgets) => budgets,
         Seen::Absent => return Fact::Unset,
         Seen::Unknown(_) => return Fact::Unknown(Needs::Lookup(Arc::new(lookup))),
     };
-    let labels = json::at(pod.template, "/metadata/labels").and_then(Value::as_object);
     let selecting = budgets.iter().filter(|budget| selector_matches_labels(json::at(budget, "/spec/selector"), labels));
     let (covering, outdated): (Vec<ObjectRef>, Vec<ObjectRef>) =
         selecting.map(|budget| ObjectRef::of(budget)).partition(|budget| budget.api_version != REMOVED_API_VERSION);

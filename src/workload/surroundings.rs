@@ -9,7 +9,7 @@ use super::model::Workload;
 use super::model_cache::ModelCache;
 use super::reading::Reading;
 use crate::budget::Budget;
-use crate::kubernetes::{Inventory, Lookup, Seen};
+use crate::kubernetes::{Inventory, Lookup, Search, Seen};
 
 /// The inventory of objects around a workload, together with the cache of models.
 #[derive(Clone, Copy)]
@@ -91,6 +91,10 @@ impl<'a> From<&'a dyn Inventory> for Surroundings<'a> {
 impl Inventory for Surroundings<'_> {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
         self.inventory.look(lookup)
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        self.inventory.search(list, search)
     }
 
     fn budget(&self) -> Option<&Budget> {

@@ -13,7 +13,7 @@ use super::live_rounds::LiveQueryRound;
 use super::objects::WatchedClusterSnapshot;
 use super::report_object::report_name_for_workload;
 use crate::audit::outages::MonitoredWorkload;
-use crate::kubernetes::{Kind, ObjectRef, is_being_deleted};
+use crate::kubernetes::{Inventory, Kind, ObjectRef, is_being_deleted};
 use crate::live::WorkloadQuery;
 use crate::manifests::{ManifestSet, map_in_parallel};
 use crate::policy::{Policies, WebhookNamespaceSelectors};
@@ -149,13 +149,9 @@ impl ClusterFindingsCache {
         let peer_objects: Vec<&(Peer, Arc<Value>)> =
             self.iter_redis_workloads().flat_map(|(_, redis)| &redis.peers).collect();
         let peers: Vec<Peer> = peer_objects.iter().map(|(peer, _)| peer.clone()).collect();
-        let ties = find_ties(
-            &peers,
-            |server, sentinels, host| {
-                is_sentinel_host_of_server(input, peer_objects.get(server).copied(), peers.get(sentinels), host)
-            },
-            |_, _| true,
-        );
+        let cluster: &dyn Inventory = &input.cluster;
+        let sources: Vec<_> = peer_objects.iter().map(|(_, object)| (&**object, cluster)).collect();
+        let ties = find_ties(&peers, &sources, |_, _| true);
         let (mut ties, mut tied) = (ties.into_iter(), BTreeMap::new());
         for (name, redis) in self.iter_redis_workloads() {
             let own: Vec<Ties> = ties.by_ref().take(redis.peers.len()).collect();
@@ -190,17 +186,6 @@ impl ClusterFindingsCache {
         }
         findings
     }
-}
-
-/// Returns true if `host`, which the Sentinels monitor, resolves to `server`.
-fn is_sentinel_host_of_server(
-    input: &AuditPassInput,
-    server: Option<&(Peer, Arc<Value>)>,
-    sentinels: Option<&Peer>,
-    host: &str,
-) -> bool {
-    let (Some((server, object)), Some(sentinels)) = (server, sentinels) else { return false };
-    server.answers_to(object, host, &sentinels.object.namespace, &input.cluster)
 }
 
 fn index_workload_objects_by_name(objects: &[Arc<Value>]) -> BTreeMap<ObjectRef, Arc<Value>> {

@@ -15,7 +15,7 @@ use crate::engine::assess::withhold_reason::WithholdReason;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::resource::{ComponentModel, Resource, find_component};
 use crate::kubernetes::capacity::{WorkloadPods, parse_quantity_as_bytes};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, text_at};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, text_at};
 use crate::patch::ownership::MEMORY_REQUEST_PATH;
 use crate::patch::ownership::mark::WHOLE_POD;
 use crate::patch::{self, Key};
@@ -32,8 +32,14 @@ pub(crate) fn find_vertical_pod_autoscaler<'a>(
     container_name: &str,
     inventory: &'a dyn Inventory,
 ) -> Option<MemoryAutoscaler<'a>> {
-    let autoscalers = inventory.look(&vertical_pod_autoscalers_lookup(&workloads.first()?.namespace)).found()?;
-    MemoryAutoscaler::find_for_container(autoscalers, workloads, container_name)
+    let search = Search::stating(workloads.iter().map(|workload| workload.name.as_str()));
+    let autoscalers =
+        inventory.search(&vertical_pod_autoscalers_lookup(&workloads.first()?.namespace), &search).found()?;
+    MemoryAutoscaler::find_for_container(
+        autoscalers.into_iter().map(|autoscaler| &**autoscaler),
+        workloads,
+        container_name,
+    )
 }
 
 impl<'a> Assessor<'_, 'a> {

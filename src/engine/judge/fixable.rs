@@ -99,7 +99,7 @@ pub(crate) fn list_fixable_findings(
     let operator_chart = provenance
         .values
         .and_then(|values| OperatorChartMessages::for_resource(object, provenance.parent_chart, Some(values)));
-    with_assessor_outside_admission(policies, resource, inventory, |assessor| {
+    with_assessor_outside_admission(policies, resource, inventory, provenance.models, |assessor| {
         let assessor = Assessor { rendering: provenance.rendering, ..assessor };
         let chart = ChartMessages::for_resource(&assessor, resource, provenance.parent_chart);
         let assess = |scope| {

@@ -16,12 +16,14 @@ pub(super) fn with_assessor_outside_admission<'p, T>(
     policies: &'p Policies,
     resource: Resource,
     inventory: &dyn Inventory,
+    shared_models: Option<&ModelCache>,
     assess: impl FnOnce(Assessor<'p, '_>) -> T,
 ) -> T {
     let Resource { object, components } = resource;
-    let cache = ModelCache::default();
+    let own_models = ModelCache::default();
+    let cache = shared_models.unwrap_or(&own_models);
     let defaults =
-        Assessor::new(policies, Surroundings::new(inventory, &cache).with_image_aliases(policies.image_aliases()));
+        Assessor::new(policies, Surroundings::new(inventory, cache).with_image_aliases(policies.image_aliases()));
     if json::at(object, "/metadata/uid").is_some()
         || components.iter().any(|component| !component.model.live.is_empty())
     {

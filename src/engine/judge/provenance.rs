@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::ignore::ignore_item_matches_rule;
 use crate::engine::verdict::Judged;
 use crate::policy::{Action, IgnoredRule};
-use crate::workload::{ParentChart, RenderingFacts};
+use crate::workload::{ModelCache, ParentChart, RenderingFacts};
 
 /// The origin of a manifest. An object from a cluster has `Provenance::default()`.
 #[derive(Clone, Copy, Default)]
@@ -23,6 +23,8 @@ pub(crate) struct Provenance<'a> {
     /// The top-level keys of the Helm values that look like settings for a server, but have no effect on any server.
     pub(crate) unread_keys: &'a [&'static str],
     pub(crate) rendering: Option<&'a RenderingFacts>,
+    /// The models that were read for other manifests.
+    pub(crate) models: Option<&'a ModelCache>,
 }
 
 impl Provenance<'_> {

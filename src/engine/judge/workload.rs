@@ -42,7 +42,7 @@ pub(super) fn judge_plain_workload(
         ComponentModel::from_plain_workload(Arc::new(with_operator_settings_unknown(workload, object).into_owned()));
     let policy = Some(policies.of(&Target::workload(workload, object)));
     let resource = Resource { object, components: &[component_model] };
-    with_assessor_outside_admission(policies, resource, inventory, |assessor| {
+    with_assessor_outside_admission(policies, resource, inventory, provenance.models, |assessor| {
         judge_first_component(&Assessor { policy, ..assessor }, resource, provenance)
     })
 }

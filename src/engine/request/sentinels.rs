@@ -60,7 +60,7 @@ impl OtherWorkloads {
     pub(crate) fn add_sentinels_to(&self, workload: &mut Arc<Workload>) {
         let own_peer = workload.peer();
         let peers = [std::slice::from_ref(&own_peer), self.peers.as_slice()].concat();
-        let mut ties = find_ties(&peers, |_, _, _| false, |_, _| true).into_iter().next().unwrap_or_default();
+        let mut ties = find_ties(&peers, &[], |_, _| true).into_iter().next().unwrap_or_default();
         if !self.is_complete {
             own_peer.mark_low_sentinel_counts_unknown(&mut ties);
         }

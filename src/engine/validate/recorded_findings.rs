@@ -13,7 +13,7 @@ use crate::engine::assess::assessor::{Assessor, OwnedValueSource};
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::history::History;
 use crate::engine::request::review::Review;
-use crate::kubernetes::{Inventory as _, Kind, Lookup, Seen, string_in_map};
+use crate::kubernetes::{Inventory as _, Kind, Lookup, ObjectRef, Search, Seen, string_in_map};
 use crate::patch::ownership::{MarkedObject, Record, RolloutFindings, digest};
 use crate::policy::{Policies, Policy, Target};
 use crate::purpose::PURPOSE;
@@ -136,11 +136,10 @@ fn digest_governing_service(review: &Review, model: &Workload) -> String {
 
 /// Digests the governing Service and the Services that expose the workload; `None` if the Services were not listed.
 fn digest_services_exposing_workload(review: &Review, object: &Value, model: &Workload) -> Option<String> {
-    let listed = match review.surroundings.look(&Lookup::All(&Kind::SERVICE, model.object.namespace.clone())) {
-        Seen::Found(services) => services,
-        Seen::Absent => &[],
-        Seen::Unknown(_) => return None,
-    };
+    let ObjectRef { namespace, name, .. } = &model.object;
+    let search = Search::selecting(namespace, object["spec"]["template"]["metadata"]["labels"].as_object());
+    let all = Lookup::All(&Kind::SERVICE, namespace.clone());
+    let listed = review.surroundings.search(&all, &search.or_pod_of(name)).listed()?;
     let exposing: Vec<&Value> = listed
         .iter()
         .filter(|service| may_expose_workload_externally(service, object))

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{DocumentId, ManifestSet};
 use crate::kubernetes::{
-    ClientIndex, Inventory, Kind, KindRole, Lookup, Seen, WorkloadsByLabel, index_clients_by_service,
+    ClientIndex, Inventory, Kind, KindRole, Lookup, Search, Seen, WorkloadsByLabel, index_clients_by_service,
 };
 use crate::manifests::clients::read_as_redis_client_with_services_if_proxy;
 use crate::manifests::document::ManifestDocument;
@@ -29,6 +29,15 @@ impl Inventory for ManifestSet {
             },
             Lookup::All(kind, _) => self.look_up_list(kind, lookup),
             Lookup::Pods(_, _) => self.result_for_missing_object(lookup),
+        }
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        let seen = self.look(list);
+        // Finding a list has grouped its kind by namespace.
+        match (&seen, list.kind().and_then(|kind| self.lists.get(kind)?.get())) {
+            (Seen::Found(_), Some(lists)) => lists.search_namespace(list.namespace(), &self.documents, search),
+            _ => seen.map(|objects| objects.iter().collect()),
         }
     }
 }

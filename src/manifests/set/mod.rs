@@ -25,7 +25,7 @@ use super::relevance::split_notes_by_relevance;
 use super::render::RenderingOrigin;
 use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;
-use crate::kubernetes::{Kind, ObjectRef};
+use crate::kubernetes::{Kind, ListIndex, ObjectRef, Search, text_at};
 use crate::policy::Labels;
 use crate::workload::RenderingFacts;
 use crate::yaml::{self, Diagnostic};
@@ -35,6 +35,13 @@ pub(crate) struct Caveat {
     pub(crate) note: Diagnostic,
     /// The text of the caveat without the name of the Helm release.
     pub(crate) topic: String,
+}
+
+/// The Services of a namespace that may select a Redis, as indices of documents.
+#[derive(Default)]
+struct NamespaceServices {
+    documents: Vec<usize>,
+    index: OnceLock<ListIndex>,
 }
 
 /// A set of Kubernetes objects that are judged together: plain manifests, one rendering, or objects of a cluster.
@@ -76,7 +83,9 @@ pub(crate) struct ManifestSet {
     lists: HashMap<&'static Kind, OnceLock<ObjectsByNamespace>>,
     by_service: OnceLock<WorkloadsByService>,
     /// The indices of the Services that may select a Redis, by namespace.
-    redis_service_indices: OnceLock<HashMap<String, Vec<usize>>>,
+    redis_service_indices: OnceLock<HashMap<String, NamespaceServices>>,
+    /// The indices of the `ExternalSecret` and `SealedSecret` objects, by the name of the Secret that they may create.
+    secret_makers: OnceLock<HashMap<String, Vec<usize>>>,
     /// The inputs of a rendering; `None` for plain manifests.
     origin: Option<Arc<RenderingOrigin>>,
 }
@@ -157,6 +166,7 @@ impl ManifestSet {
             unseen: None,
             by_service: OnceLock::new(),
             redis_service_indices: OnceLock::new(),
+            secret_makers: OnceLock::new(),
             lists,
             origin: None,
         }
@@ -242,19 +252,37 @@ impl ManifestSet {
         self.documents_of_kind("Service").filter(move |service| pods.may_service_select_or_affect_redis_pods(service))
     }
 
-    /// Lists the Services in `namespace` that may select a Redis Pod.
-    pub(super) fn namespace_services_that_may_select_redis(
-        &self,
-        namespace: &str,
-    ) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
+    /// Lists the Services in `namespace` that may select a Redis Pod, and that `search` may want.
+    pub(super) fn search_service_documents(&self, namespace: &str, search: &Search) -> Vec<&ManifestDocument> {
         let by_namespace = self.redis_service_indices.get_or_init(|| {
-            let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
+            let mut indices: HashMap<String, NamespaceServices> = HashMap::new();
             for service in self.services_that_may_select_redis() {
-                indices.entry(service.name.namespace.clone()).or_default().extend(self.id_of(service).map(|id| id.0));
+                let services = indices.entry(service.name.namespace.clone()).or_default();
+                services.documents.extend(self.id_of(service).map(|id| id.0));
             }
             indices
         });
-        by_namespace.get(namespace).into_iter().flatten().filter_map(|index| self.documents.get(*index))
+        let Some(services) = by_namespace.get(namespace) else { return Vec::new() };
+        let index = services.index.get_or_init(|| {
+            let documents = services.documents.iter().filter_map(|index| self.documents.get(*index));
+            ListIndex::new(documents.map(|document| &**document.load_object()))
+        });
+        let found = index.find(search).into_iter();
+        found.filter_map(|position| self.documents.get(*services.documents.get(position)?)).collect()
+    }
+
+    /// Lists the `ExternalSecret` and `SealedSecret` objects of all namespaces that may create a Secret of this name.
+    pub(super) fn makers_of_secret(&self, name: &str) -> impl Iterator<Item = &ManifestDocument> + use<'_> {
+        let by_name = self.secret_makers.get_or_init(|| {
+            let mut indices: HashMap<String, Vec<usize>> = HashMap::new();
+            for maker in self.documents_of_kind("ExternalSecret").chain(self.documents_of_kind("SealedSecret")) {
+                for name in [maker.name.name.as_str(), text_at(maker.load_object(), "/spec/target/name")] {
+                    indices.entry(name.to_owned()).or_default().extend(self.id_of(maker).map(|id| id.0));
+                }
+            }
+            indices
+        });
+        by_name.get(name).into_iter().flatten().filter_map(|index| self.documents.get(*index))
     }
 
     /// Builds a set from the `objects` that were kept from a cluster. `total_objects_read` also counts the dropped
@@ -427,6 +455,9 @@ impl ManifestSet {
         let old = Arc::clone(document.load_object());
         document.value = OnceLock::from(object);
         document.client = None;
+        if document.name.kind == "Service" {
+            self.redis_service_indices.take();
+        }
         for kind in Kind::of(&document.name).into_iter().chain([&Kind::REDIS_CANDIDATES]) {
             self.lists.insert(kind, OnceLock::new());
         }

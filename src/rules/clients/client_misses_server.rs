@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Seen, array_at, json, text_at};
+use crate::kubernetes::{ClientRole, ConfigMapOrSecretKeys, Kind, Place, Search, Seen, array_at, json, text_at};
 use crate::rules::advice::lines;
 use crate::rules::define::door::Door;
 use crate::rules::define::harm::Harm;
@@ -152,8 +152,9 @@ fn check_client_port_is_offered_by_service(
     let mut right_port = None;
     // The files may define the same Service several times, once for each environment.
     for service in scene
-        .list_in_own_namespace(&Kind::SERVICE)?
-        .iter()
+        .search_own_namespace(&Kind::SERVICE, &Search::stating([&*address.service]))
+        .listed()?
+        .into_iter()
         .filter(|service| text_at(service, "/metadata/name") == address.service)
     {
         // A client of a headless Service connects to the Pods directly, so it can reach any of their ports.

@@ -7,12 +7,12 @@ use serde_json::Value;
 
 use super::derivation::Derivation;
 use super::headroom::memory_needed_without_fork;
-use crate::kubernetes::{Lookup, WithMasters, array_at, iter_strings_at, json, text_at};
+use crate::kubernetes::{Inventory, Kind, Lookup, WithMasters, array_at, iter_strings_at, json, text_at};
 use crate::purpose::KnownPurpose;
 use crate::rules::define::context::{Context, Lifecycle};
 use crate::rules::define::door::Door;
 use crate::rules::finding::consent::has_dormant_eviction_policy;
-use crate::rules::scene::Scene;
+use crate::rules::scene::{Scene, THOROUGH_SEARCH_LIMIT};
 use crate::workload::{Container, Fact, Volume, Workload, split_repository_and_tag};
 
 const DATA_FILES: [&str; 3] = [".rdb", ".aof", "appendonlydir"];
@@ -83,8 +83,18 @@ fn find_master(scene: &Scene, host: &str) -> Option<Arc<Workload>> {
     }
     // A scene at admission shows no other workloads.
     let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, scene.context().derivation);
-    let inventory = WithMasters::for_replica(&scene.workload().object, scene.inventory());
-    let wider = Scene::new(&context, scene.workload(), scene.object(), &inventory);
+    let own = &scene.workload().object;
+    // A create that is simulated among many files searches their sorted list, instead of sorting them once more.
+    let listed = scene.inventory().look(&Lookup::All(&Kind::REDIS_CANDIDATES, own.namespace.clone())).found();
+    let is_large = listed.is_some_and(|candidates| candidates.len() > THOROUGH_SEARCH_LIMIT);
+    let with_masters;
+    let inventory: &dyn Inventory = if is_large {
+        scene.inventory()
+    } else {
+        with_masters = WithMasters::for_replica(own, scene.inventory());
+        &with_masters
+    };
+    let wider = Scene::new(&context, scene.workload(), scene.object(), inventory);
     let master = wider.find_master_workload_at_host(host)?;
     Some(master.workload)
 }

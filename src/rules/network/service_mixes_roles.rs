@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{
-    Kind, ObjectRef, Place, Pointer, array_at, iter_strings_at, json, service_selects_labels, text_at,
+    ObjectRef, Place, Pointer, Search, array_at, iter_strings_at, json, service_selects_labels, text_at,
 };
 use crate::rules::define::info::FixSafety;
 use crate::rules::define::profile::{Profiles, WARN};
@@ -188,7 +188,8 @@ fn selects_by_master_role_label(service: &Value) -> bool {
 
 /// Returns true if another Service narrows the selector of `mixed_service` down to the master.
 fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
-    scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().any(|service| {
+    let narrower = scene.search_services(&search_by_selector(mixed_service));
+    narrower.into_iter().chain(scene.search_services(&scene.selecting_own_pods())).any(|service| {
         let narrows = scene.selects_single_pod(service)
             || (!service_selects_labels(service, scene.pod_labels())
                 && service_selects_labels(
@@ -203,12 +204,16 @@ fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool
 
 /// Returns true if the Service also selects another workload whose server starts as a master.
 fn selects_master_of_other_workload(scene: &Scene, service: &Value) -> bool {
-    scene.redis_candidates_in_namespace().iter().any(|other| {
+    scene.search_redis_candidates(&search_by_selector(service)).into_iter().any(|other| {
         let labels = json::at(other, "/spec/template/metadata/labels").or_else(|| json::at(other, "/metadata/labels"));
         service_selects_labels(service, labels.and_then(Value::as_object))
             && ObjectRef::of(other) != scene.workload().object
             && Workload::read(other, scene.inventory()).is_some_and(|other| starts_as_master(&other))
     })
+}
+
+fn search_by_selector(service: &Value) -> Search {
+    Search::having(service["spec"]["selector"].as_object().into_iter().flatten())
 }
 
 fn starts_as_master(workload: &Workload) -> bool {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
+use crate::kubernetes::{ObjectRef, Place, Pointer, Search, array_at, text_at};
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::FixSafety;
@@ -265,8 +265,8 @@ fn service_port_targets_closed_port(scene: &Scene, redis: &Container, redis_port
 }
 
 fn is_port_name_declared_by_other_workload(scene: &Scene, port_name: &str) -> bool {
-    let others =
-        scene.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
+    let declaring = scene.search_redis_candidates(&Search::stating([port_name]));
+    let others = declaring.into_iter().filter(|other| ObjectRef::of(other) != scene.workload().object);
     let containers = others.flat_map(|other| array_at(other, "/spec/template/spec/containers"));
     containers.flat_map(|container| array_at(container, "/ports")).any(|port| text_at(port, "/name") == port_name)
 }

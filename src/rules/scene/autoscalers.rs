@@ -1,11 +1,9 @@
 //! Finds the HorizontalPodAutoscalers and VerticalPodAutoscalers that change a workload's replicas or memory.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, ObjectRef, Quantity, array_at, json, scalar_to_string, text_at};
+use crate::kubernetes::{Kind, ObjectRef, Quantity, Search, array_at, json, scalar_to_string, text_at};
 use crate::workload::Container;
 
 /// A VerticalPodAutoscaler that sets a container's memory.
@@ -20,8 +18,9 @@ pub(crate) struct MemoryAutoscaler<'a> {
 impl<'a> Scene<'a> {
     /// Returns the HorizontalPodAutoscaler of the workload, with its `minReplicas`.
     pub(crate) fn find_hpa_with_min_replicas(&self) -> Option<(&'a Value, u64)> {
-        let autoscalers = self.list_in_own_namespace(&Kind::HORIZONTAL_POD_AUTOSCALER)?;
-        let autoscaler = autoscalers.iter().find(|autoscaler| {
+        let search = Search::stating([self.workload().object.name.as_str()]);
+        let autoscalers = self.search_own_namespace(&Kind::HORIZONTAL_POD_AUTOSCALER, &search).found()?;
+        let autoscaler = autoscalers.into_iter().find(|autoscaler| {
             autoscaler_targets_workload(autoscaler, "/spec/scaleTargetRef", &self.workload().object)
         })?;
         let min_replicas = json::at(autoscaler, "/spec/minReplicas").filter(|min_replicas| !min_replicas.is_null());
@@ -31,8 +30,9 @@ impl<'a> Scene<'a> {
     /// Returns the VerticalPodAutoscaler that sets a container's memory.
     pub(crate) fn find_memory_autoscaler(&self, container: &Container) -> Option<MemoryAutoscaler<'a>> {
         let workload = std::slice::from_ref(&self.workload().object);
+        let search = Search::stating([self.workload().object.name.as_str()]);
         MemoryAutoscaler::find_for_container(
-            self.list_in_own_namespace(&Kind::VERTICAL_POD_AUTOSCALER)?,
+            self.search_own_namespace(&Kind::VERTICAL_POD_AUTOSCALER, &search).found()?,
             workload,
             &container.name,
         )
@@ -43,11 +43,11 @@ impl<'a> MemoryAutoscaler<'a> {
     /// Returns the VerticalPodAutoscaler that sets the memory of the named container in any of these workloads. An
     /// autoscaler whose `minAllowed.memory` is not a valid quantity is skipped.
     pub(crate) fn find_for_container(
-        autoscalers: &'a [Arc<Value>],
+        autoscalers: impl IntoIterator<Item = &'a Value>,
         workloads: &[ObjectRef],
         container_name: &str,
     ) -> Option<Self> {
-        let mut active = autoscalers.iter().filter(|autoscaler| {
+        let mut active = autoscalers.into_iter().filter(|autoscaler| {
             workloads.iter().any(|workload| autoscaler_targets_workload(autoscaler, "/spec/targetRef", workload))
                 && !is_mode_off(autoscaler, "/spec/updatePolicy/updateMode")
         });

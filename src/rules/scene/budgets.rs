@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    Kind, ObjectRef, Place, Pointer, find_controller_owner, json, selector_matches_labels, text_at,
+    Kind, ObjectRef, Place, Pointer, Search, find_controller_owner, json, selector_matches_labels, text_at,
 };
 use crate::rules::advice::remedy::AdviceOption;
 use crate::rules::advice::step::AdviceStep;
@@ -88,11 +88,8 @@ impl<'a> Scene<'a> {
             let names = workload.disruption_budgets.value().into_iter().flatten();
             budgets.extend(names.filter_map(|name| self.inventory().object(name).found()));
         } else {
-            let listed = self
-                .list_in_own_namespace(&Kind::POD_DISRUPTION_BUDGET)
-                .unwrap_or_default()
-                .iter()
-                .map(AsRef::<Value>::as_ref);
+            let found = self.search_own_namespace(&Kind::POD_DISRUPTION_BUDGET, &self.selecting_own_pods()).found();
+            let listed = found.into_iter().flatten();
             let labels = self.pod_labels();
             budgets.extend(listed.filter(|budget| selector_matches_labels(json::at(budget, "/spec/selector"), labels)));
             budgets.retain(|budget| text_at(budget, "/apiVersion") == "policy/v1");
@@ -157,7 +154,8 @@ impl<'a> Scene<'a> {
             });
         }
         let mut all = own;
-        for other in self.redis_candidates_in_namespace().iter().filter(|other| budget.selects_pods_of(other)) {
+        let search = Search::selected_by(&budget.object["spec"]["selector"]);
+        for other in self.search_redis_candidates(&search).into_iter().filter(|other| budget.selects_pods_of(other)) {
             let is_made_by_another =
                 matches!(text_at(other, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(other).is_some();
             if is_made_by_another || ObjectRef::of(other) == workload.object {

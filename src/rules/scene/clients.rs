@@ -1,5 +1,6 @@
 //! The workloads and CronJobs that connect to a Redis through one of its Services.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -27,6 +28,9 @@ impl<'a> Scene<'a> {
 
     /// Returns false if no client connects in `role` to any Service of the workload's namespace.
     pub(crate) fn may_have_client_in_namespace(&self, role: ClientRole) -> bool {
+        if self.redis_candidates_in_namespace().len() > MAX_SEARCHED_SERVICES {
+            return true;
+        }
         let Some(services) = self.list_in_own_namespace(&Kind::SERVICE) else { return true };
         if services.len() > MAX_SEARCHED_SERVICES {
             return true;
@@ -133,7 +137,7 @@ impl<'a> Scene<'a> {
     ) -> Vec<ClientConnection> {
         let own = &self.workload().object;
         let services = self.selecting_service_names();
-        let mut connections: Vec<ClientConnection> = Vec::new();
+        let (mut connections, mut known) = (Vec::new(), BTreeSet::new());
         for summary in client_summaries {
             let from = NamedClient::from_workload_or_stub_object(summary);
             let mut mentions = from.client.mentions.clone();
@@ -143,8 +147,7 @@ impl<'a> Scene<'a> {
                     && services.contains(&host.service.as_str())
                     && host.pod.as_ref().is_none_or(|pod| pod.rsplit_once('-').is_some_and(|(set, _)| set == own.name))
             });
-            let is_new = connections.iter().all(|known| known.from.name != from.name);
-            if !mentions.is_empty() && from.name != *own && is_new {
+            if !mentions.is_empty() && from.name != *own && known.insert(from.name.clone()) {
                 connections.push(ClientConnection { from, mentions });
             }
         }

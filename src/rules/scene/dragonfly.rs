@@ -5,7 +5,7 @@
 
 use super::answers::Tristate;
 use super::lists::Scene;
-use crate::kubernetes::{Kind, Lookup, Place, Quantity, Seen, string_in_map, text_at};
+use crate::kubernetes::{Kind, Lookup, Place, Quantity, Search, Seen, string_in_map, text_at};
 use crate::operators::format_field_path;
 use crate::rules::advice::remedy::AdviceOption;
 use crate::rules::advice::step::AdviceStep;
@@ -116,7 +116,8 @@ impl<'a> Scene<'a> {
         }
         let operator_services =
             self.component.into_iter().flat_map(|component| component.generated_objects_of_kind(&Kind::SERVICE));
-        let listed = self.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default().iter().map(|service| &**service);
+        let search = Search::named_after("dfly");
+        let listed = self.search_services(&search);
         let mut names = Vec::new();
         for service in operator_services.chain(self.governing_service()).chain(listed) {
             if text_at(service, "/spec/clusterIP") != "None" && text_at(service, "/spec/type") != "ExternalName" {
@@ -124,7 +125,7 @@ impl<'a> Scene<'a> {
             }
         }
         // Manifest files don't contain the Services that the operator creates for other `Dragonfly` resources.
-        for other in self.list_in_own_namespace(&Kind::REDIS_CANDIDATES).unwrap_or_default() {
+        for other in self.search_redis_candidates(&search) {
             if text_at(other, "/kind") == "Dragonfly" {
                 names.push(
                     string_in_map(other, "/spec/serviceSpec", "name").unwrap_or(text_at(other, "/metadata/name")),

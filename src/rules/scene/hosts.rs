@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, json, service_selects_labels, text_at};
+use crate::kubernetes::{Search, json, service_selects_labels, text_at};
 use crate::redis::has_placeholder;
 
 /// A host name, resolved to the objects in the inventory that it may refer to.
@@ -108,8 +108,8 @@ impl<'a> Scene<'a> {
             return self.find_service_by_name(&name.to_ascii_lowercase().replace('_', "-"));
         }
         host.parse::<IpAddr>().ok()?;
-        let mut services = self.list_in_own_namespace(&Kind::SERVICE)?.iter();
-        services.find(|service| text_at(service, "/spec/clusterIP") == host).map(|service| &**service)
+        let mut services = self.search_services(&Search::stating([host])).into_iter();
+        services.find(|service| text_at(service, "/spec/clusterIP") == host)
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::answers::Auth;
 use super::script_text::ScriptText;
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Search, Seen};
 use crate::operators::Component;
 use crate::purpose::{KnownPurpose, RepositoryEvidence};
 use crate::rules::define::context::Context;
@@ -205,15 +205,49 @@ impl<'a> Scene<'a> {
         self.context.door == Door::Cluster && self.inventory.object(&namespace) != Seen::Absent
     }
 
+    /// Lists at least those objects of the workload's namespace that `search` wants, as [`Inventory::search`] does.
+    pub(crate) fn search_own_namespace(&self, kind: &'static Kind, search: &Search) -> Seen<Vec<&'a Value>> {
+        self.search_namespace(kind, &self.workload.object.namespace, search)
+    }
+
+    /// Lists at least those of [`Self::redis_candidates_in_namespace`] that `search` wants.
+    pub(crate) fn search_redis_candidates(&self, search: &Search) -> Vec<&'a Value> {
+        self.search_own_namespace(&Kind::REDIS_CANDIDATES, search).found().unwrap_or_default()
+    }
+
+    /// Lists at least those Services of the namespace that `search` wants; none if they can't be listed.
+    pub(crate) fn search_services(&self, search: &Search) -> Vec<&'a Value> {
+        self.search_own_namespace(&Kind::SERVICE, search).found().unwrap_or_default()
+    }
+
+    /// Returns the search for the objects that select all of the workload's Pods, or one by its name.
+    pub(crate) fn selecting_own_pods(&self) -> Search {
+        let own = &self.workload.object;
+        Search::selecting(&own.namespace, self.pod_labels()).or_pod_of(&own.name)
+    }
+
+    pub(super) fn search_namespace(
+        &self,
+        kind: &'static Kind,
+        namespace: &str,
+        search: &Search,
+    ) -> Seen<Vec<&'a Value>> {
+        if !self.may_list(kind) {
+            return Seen::Unknown(String::new());
+        }
+        let found = self.inventory.search(&Lookup::All(kind, namespace.to_owned()), search);
+        found.map(|objects| objects.into_iter().map(|object| &**object).collect())
+    }
+
     pub(super) fn list_in_namespace(&self, kind: &'static Kind, namespace: &str) -> Option<&'a [Arc<Value>]> {
-        // The `check` command simulates admission with all files loaded, and must not see more than the webhook would.
-        if self.context.door == Door::Admission && !(kind.listed && kind.role == KindRole::Neighbour) {
+        if !self.may_list(kind) {
             return None;
         }
-        match self.inventory.look(&Lookup::All(kind, namespace.to_owned())) {
-            Seen::Found(objects) => Some(objects),
-            Seen::Absent => Some(&[]),
-            Seen::Unknown(_) => None,
-        }
+        self.inventory.look(&Lookup::All(kind, namespace.to_owned())).listed()
+    }
+
+    /// The `check` command simulates admission with all files loaded, and must not see more than the webhook would.
+    fn may_list(&self, kind: &Kind) -> bool {
+        self.context.door != Door::Admission || (kind.listed && kind.role == KindRole::Neighbour)
     }
 }

@@ -8,7 +8,7 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::services::is_headless;
 use crate::kubernetes::{
-    ClientRole, HostMention, Kind, NamedClient, ObjectRef, array_at, format_namespace_slash_service_key,
+    ClientRole, HostMention, Kind, NamedClient, ObjectRef, Search, array_at, format_namespace_slash_service_key,
     may_be_same_namespace, service_selects_labels, text_at,
 };
 
@@ -106,8 +106,11 @@ impl<'a> Scene<'a> {
             return old_scene.list_service_ports_to_redis(old_service).into_iter().find(is_gone).map(AddressLoss::Port);
         }
         let is_redirected = service["spec"]["selector"] != old_service["spec"]["selector"];
-        let mut others =
-            self.redis_candidates_in_namespace().iter().filter(|other| ObjectRef::of(other) != self.workload().object);
+        let search = Search::having(service["spec"]["selector"].as_object().into_iter().flatten());
+        let mut others = self
+            .search_redis_candidates(&search)
+            .into_iter()
+            .filter(|other| ObjectRef::of(other) != self.workload().object);
         if is_redirected || others.any(|other| service_selects_labels(service, pod_labels_of(other))) {
             return None;
         }

@@ -82,7 +82,7 @@ pub(crate) use self::lost_addresses::{AddressLoss, LostAddress};
 pub(crate) use self::monitors::ScrapeStatus;
 pub(crate) use self::mounts::{MountedFile, find_mount_containing_path};
 pub(crate) use self::network_policies::TrafficDirection;
-pub(crate) use self::peers::count_pods;
+pub(crate) use self::peers::{THOROUGH_SEARCH_LIMIT, count_pods};
 pub(crate) use self::probes::{HostKind, ProbeScript, RedisCliCall};
 pub(crate) use self::purpose::find_evicting_maxmemory_policy;
 pub(crate) use self::reach::{IpFamily, LocalOnlyReason};

@@ -1,12 +1,10 @@
 //! Finds a workload's metrics exporter, and the configuration that makes Prometheus scrape the exporter.
 
-use std::sync::Arc;
-
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    Kind, ObjectRef, Place, Pointer, array_at, json, selector_matches_labels, string_in_map, text_at,
+    Kind, Lookup, ObjectRef, Place, Pointer, Search, array_at, json, selector_matches_labels, string_in_map, text_at,
 };
 use crate::workload::{Container, Role};
 
@@ -37,7 +35,8 @@ impl<'a> Scene<'a> {
         let ports = array_at(self.container_json(exporter), "/ports");
         let mut wrong = None;
         for monitor in self
-            .list_monitors_watching_namespace(&Kind::POD_MONITOR)
+            .list_monitors_watching_namespace(&Kind::POD_MONITOR, self.pod_labels())
+            .into_iter()
             .filter(|monitor| selector_matches_labels(json::at(monitor, "/spec/selector"), self.pod_labels()))
         {
             for (index, endpoint) in array_at(monitor, "/spec/podMetricsEndpoints").iter().enumerate() {
@@ -52,7 +51,8 @@ impl<'a> Scene<'a> {
                 }
             }
         }
-        for monitor in self.list_monitors_watching_namespace(&Kind::SERVICE_MONITOR) {
+        let labels = self.selecting_services().iter().filter_map(|service| service["metadata"]["labels"].as_object());
+        for monitor in self.list_monitors_watching_namespace(&Kind::SERVICE_MONITOR, labels) {
             let mut selected = self.selecting_services().to_vec();
             selected.retain(|service| {
                 selector_matches_labels(
@@ -99,16 +99,24 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// Returns the PodMonitors or ServiceMonitors whose namespace selector includes the workload's namespace.
-    fn list_monitors_watching_namespace(&self, kind: &'static Kind) -> impl Iterator<Item = &'a Arc<Value>> {
+    /// Returns the PodMonitors or ServiceMonitors that watch the workload's namespace, and may select one of `labels`.
+    fn list_monitors_watching_namespace<'l>(
+        &self,
+        kind: &'static Kind,
+        labels: impl IntoIterator<Item = &'l Map<String, Value>>,
+    ) -> Vec<&'a Value> {
         let namespace = &self.workload().object.namespace;
-        let known = self.list_in_all_namespaces(kind).or_else(|| self.list_in_own_namespace(kind)).unwrap_or_default();
-        known.iter().filter(move |monitor| match array_at(monitor, "/spec/namespaceSelector/matchNames") {
+        let search = Search::selecting(namespace, labels);
+        let everywhere = self.list_in_all_namespaces(kind).is_some();
+        let scope = if everywhere { Lookup::ALL_NAMESPACES } else { namespace.as_str() };
+        let mut monitors = self.search_namespace(kind, scope, &search).found().unwrap_or_default();
+        monitors.retain(|monitor| match array_at(monitor, "/spec/namespaceSelector/matchNames") {
             _ if json::at(monitor, "/spec/namespaceSelector/any") == Some(&Value::Bool(true)) => true,
             [] => text_at(monitor, "/metadata/namespace") == namespace,
             // A rendered chart may omit the namespace of its objects, which is then set at installation.
             names => namespace.is_empty() || names.iter().any(|name| name == namespace),
-        })
+        });
+        monitors
     }
 }
 

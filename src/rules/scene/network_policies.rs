@@ -3,7 +3,9 @@
 use serde_json::{Map, Value};
 
 use super::lists::Scene;
-use crate::kubernetes::{Kind, array_at, json, may_be_same_namespace, selector_matches_labels, string_in_map, text_at};
+use crate::kubernetes::{
+    Kind, Search, array_at, json, may_be_same_namespace, selector_matches_labels, string_in_map, text_at,
+};
 use crate::workload::Container;
 
 /// The direction of the traffic that a NetworkPolicy restricts.
@@ -67,9 +69,10 @@ impl<'a> Scene<'a> {
         pod_labels: Option<&Map<String, Value>>,
     ) -> Option<Vec<&'a Value>> {
         let mut policies = Vec::new();
-        for policy in self.list_in_own_namespace(&Kind::NETWORK_POLICY)? {
+        let search = Search::selecting(&self.workload().object.namespace, pod_labels);
+        for policy in self.search_own_namespace(&Kind::NETWORK_POLICY, &search).listed()? {
             if direction.policy_isolates_pods(policy, pod_labels) {
-                policies.push(&**policy);
+                policies.push(policy);
             }
         }
         Some(policies)
@@ -154,7 +157,7 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the namespace has any NetworkPolicy.
     pub(crate) fn has_network_policies(&self) -> bool {
-        self.list_in_own_namespace(&Kind::NETWORK_POLICY).is_some_and(|policies| !policies.is_empty())
+        self.search_own_namespace(&Kind::NETWORK_POLICY, &Search::nothing()).found().is_some()
     }
 
     /// Returns true if the `ports` of a NetworkPolicy rule include this TCP port. A rule without `ports` includes all

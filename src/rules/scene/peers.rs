@@ -20,7 +20,7 @@ use crate::workload::{Role, Topology, Workload, split_repository_and_tag};
 const QUICK_SEARCH_LIMIT: usize = 24;
 /// The maximum number of candidate workloads in a search that only a rare setting triggers. In a larger namespace, only
 /// workloads with the same name prefix are candidates.
-const THOROUGH_SEARCH_LIMIT: usize = 256;
+pub(crate) const THOROUGH_SEARCH_LIMIT: usize = 256;
 /// The maximum number of workloads that one search parses into models.
 const MAX_MODELS_PER_SEARCH: usize = 16;
 

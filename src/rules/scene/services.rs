@@ -6,14 +6,10 @@ use super::answers::Tristate;
 use super::dragonfly::DragonflyServer;
 use super::lists::Scene;
 use crate::kubernetes::{
-    Kind, Lookup, ObjectRef, array_at, is_exposed_outside_cluster, json, service_selects_labels, text_at,
+    Kind, Lookup, ObjectRef, POD_INDEX, POD_NAME, Search, array_at, is_exposed_outside_cluster, json,
+    service_selects_labels, text_at,
 };
 use crate::rules::define::door::Door;
-
-/// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
-/// `POD_INDEX`.
-pub(super) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
-const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 impl<'a> Scene<'a> {
     /// Returns the Services that are known to select the workload's Pods. At admission, only the StatefulSet's
@@ -21,14 +17,14 @@ impl<'a> Scene<'a> {
     pub(crate) fn selecting_services(&self) -> &[&'a Value] {
         self.services.get_or_init(|| {
             let labels = self.pod_labels();
-            let Some(listed) = self.list_in_own_namespace(&Kind::SERVICE).filter(|listed| !listed.is_empty()) else {
+            let Some(listed) = self.search_own_namespace(&Kind::SERVICE, &self.selecting_own_pods()).found() else {
                 return self
                     .governing_service()
                     .filter(|service| service_selects_labels(service, labels))
                     .into_iter()
                     .collect();
             };
-            listed.iter().map(|service| &**service).filter(|service| service_selects_labels(service, labels)).collect()
+            listed.into_iter().filter(|service| service_selects_labels(service, labels)).collect()
         })
     }
 
@@ -40,7 +36,8 @@ impl<'a> Scene<'a> {
         let mut services: Vec<&Value> = self.governing_service().into_iter().chain(operator_services).collect();
         if self.context().door != Door::Admission || self.has_server_without_password() {
             let all = Lookup::All(&Kind::SERVICE, self.workload().object.namespace.clone());
-            services.extend(self.inventory().look(&all).found().into_iter().flatten().map(|service| &**service));
+            let found = self.inventory().search(&all, &self.selecting_own_pods()).found();
+            services.extend(found.into_iter().flatten().map(|service| &**service));
         }
         services.retain(|service| {
             let selects_one = self.workload().governing.is_some() && self.selects_single_pod(service);
@@ -70,16 +67,17 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the namespace's Services can be listed, which is never the case at admission.
     pub(crate) fn can_list_services(&self) -> bool {
-        self.list_in_own_namespace(&Kind::SERVICE).is_some()
+        self.search_own_namespace(&Kind::SERVICE, &Search::nothing()).listed().is_some()
     }
 
     /// Lists the Services that select one Pod of a StatefulSet by its name or index.
     pub(crate) fn list_single_pod_services(&self) -> impl Iterator<Item = &'a Value> {
-        let listed = self
-            .list_in_own_namespace(&Kind::SERVICE)
-            .filter(|_| self.workload().governing.is_some())
-            .unwrap_or_default();
-        listed.iter().map(|service| &**service).filter(|service| self.selects_single_pod(service))
+        let listed = if self.workload().governing.is_some() {
+            self.search_services(&self.selecting_own_pods())
+        } else {
+            Vec::new()
+        };
+        listed.into_iter().filter(|service| self.selects_single_pod(service))
     }
 
     /// Returns true if a Service selects one Pod of this StatefulSet by its name or index.

@@ -6,8 +6,7 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::service_names::strip_product_and_role_suffixes;
-use super::services::POD_NAME;
-use crate::kubernetes::{Kind, ObjectRef, array_at, scalar_to_string, text_at};
+use crate::kubernetes::{Kind, ObjectRef, POD_NAME, Search, array_at, scalar_to_string, text_at};
 use crate::redis::has_placeholder;
 use crate::rules::define::door::Door;
 
@@ -30,14 +29,14 @@ impl<'a> Scene<'a> {
         if !self.is_pod_template_complete() || !self.can_list_other_workloads() {
             return None;
         }
-        for service in self
-            .list_in_own_namespace(&Kind::SERVICE)?
-            .iter()
-            .filter(|service| self.is_service_intended_for_workload(service))
-        {
+        // The only Redis of a namespace may have a Service of any name.
+        let is_alone = self.redis_candidates_in_namespace().len() == 1;
+        let stem = if is_alone { "" } else { strip_product_and_role_suffixes(&self.workload().object.name) };
+        let named = self.search_services(&Search::named_after(stem));
+        for service in named.into_iter().filter(|service| self.is_service_intended_for_workload(service)) {
             let Some(label) = find_selector_label_missing_from_pods(service, self.object()) else { continue };
             let name = ObjectRef::of(service);
-            if self.inventory().object(&name).found() == Some(&**service)
+            if self.inventory().object(&name).found() == Some(service)
                 && !self.service_may_select_any_workload(service)
                 && !self.operator_or_flux_may_create_service(&name.name)
                 && !["kubectl", "/pods/"].iter().any(|word| self.script_text(CommandScope::All).contains_phrase(word))
@@ -64,7 +63,11 @@ impl<'a> Scene<'a> {
         let mut names: Vec<ObjectRef> =
             self.list_other_selected_workloads(service).into_iter().map(|other| other.name).collect();
         let set = find_selected_stateful_set(service);
-        for other in self.redis_candidates_in_namespace() {
+        let mut search = search_for_pods_of(service);
+        if let Some(set) = set {
+            search = search.and(Search::stating([set]));
+        }
+        for other in self.search_redis_candidates(&search) {
             if find_selector_label_missing_from_pods(service, other).is_none()
                 && set.is_none_or(|set| set == text_at(other, "/metadata/name"))
                 && self.is_other_top_level_workload(other)
@@ -82,7 +85,9 @@ impl<'a> Scene<'a> {
 
     /// Returns true if a Service may select any workload of the namespace, such as a proxy.
     fn service_may_select_any_workload(&self, service: &Value) -> bool {
-        let mut workloads = Kind::workloads().flat_map(|kind| self.list_in_own_namespace(kind).unwrap_or_default());
+        let search = search_for_pods_of(service);
+        let mut workloads =
+            Kind::workloads().flat_map(|kind| self.search_own_namespace(kind, &search).found().unwrap_or_default());
         workloads.any(|workload| find_selector_label_missing_from_pods(service, workload).is_none())
     }
 
@@ -113,6 +118,20 @@ fn find_selected_stateful_set(service: &Value) -> Option<&str> {
     ordinal.parse::<u32>().is_ok().then_some(set)
 }
 
+/// Returns the search for the workloads whose Pods may get all labels of a Service's selector.
+fn search_for_pods_of(service: &Value) -> Search {
+    let selector = service["spec"]["selector"].as_object().into_iter().flatten();
+    Search::having(selector.filter(|(key, value)| {
+        !may_controller_set_label(key) && !ROLE_WORDS.contains(&value.as_str().unwrap_or_default())
+    }))
+}
+
+fn may_controller_set_label(key: &str) -> bool {
+    let lowercase = key.to_ascii_lowercase();
+    ROLE_WORDS.iter().any(|word| lowercase.contains(word))
+        || CONTROLLER_LABEL_FRAGMENTS.iter().any(|word| key.contains(word))
+}
+
 /// Returns the key of a label in a Service's selector that a workload's Pods will never have.
 fn find_selector_label_missing_from_pods<'a>(service: &'a Value, workload: &Value) -> Option<&'a str> {
     for (key, wanted) in service["spec"]["selector"].as_object()? {
@@ -123,10 +142,8 @@ fn find_selector_label_missing_from_pods<'a>(service: &'a Value, workload: &Valu
         let wanted = scalar_to_string(wanted);
         let is_unresolved =
             has_placeholder(format!("{key} {wanted} {}", written.map(scalar_to_string).unwrap_or_default()).as_bytes());
-        let is_role = ROLE_WORDS
-            .iter()
-            .any(|word| key.to_ascii_lowercase().contains(word) || (written.is_none() && wanted == *word));
-        if !is_unresolved && !is_role && !CONTROLLER_LABEL_FRAGMENTS.iter().any(|word| key.contains(word)) {
+        let is_role = written.is_none() && ROLE_WORDS.contains(&wanted.as_str());
+        if !is_unresolved && !is_role && !may_controller_set_label(key) {
             return Some(key);
         }
     }

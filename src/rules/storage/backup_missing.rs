@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::storage_ephemeral::StorageEphemeral;
-use crate::kubernetes::{ClientRole, Kind, NamedClient, array_at, guess_client_role, text_at};
+use crate::kubernetes::{ClientRole, Kind, NamedClient, Search, array_at, guess_client_role, text_at};
 use crate::rules::define::info::{Doors, FixSafety};
 use crate::rules::define::profile::{OFF, Profiles, WARN};
 use crate::rules::define::registry::rule;
@@ -102,7 +102,10 @@ impl SceneRule for BackupMissing {
         else {
             return;
         };
-        let Some(jobs) = scene.list_in_own_namespace(&Kind::CRON_JOB) else { return };
+        let Some(jobs) = scene.search_own_namespace(&Kind::CRON_JOB, &Search::backing_up(&claim_prefix)).listed()
+        else {
+            return;
+        };
         if !scene.has_complete_inventory() {
             return;
         }
@@ -158,7 +161,10 @@ fn find_data_claim_name_prefix(scene: &Scene, server: &Container) -> Option<Stri
 /// Returns true if a VolumeSnapshot covers a claim whose name starts with `claim_prefix`, or a Velero Schedule covers
 /// the namespace.
 fn has_volume_snapshot_or_velero_schedule(scene: &Scene, claim_prefix: &str) -> bool {
-    let snapshots = scene.list_in_own_namespace(&Kind::VOLUME_SNAPSHOT).unwrap_or_default();
+    let snapshots = scene
+        .search_own_namespace(&Kind::VOLUME_SNAPSHOT, &Search::backing_up(claim_prefix))
+        .found()
+        .unwrap_or_default();
     let schedules = scene.list_in_all_namespaces(&Kind::VELERO_SCHEDULE).unwrap_or_default();
     snapshots
         .iter()

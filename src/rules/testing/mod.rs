@@ -125,13 +125,11 @@ impl Fixture {
     /// Links each server workload to the workload whose Sentinels monitor it, as `check` and `audit` do.
     fn link_servers_to_sentinels(&self, workloads: &mut [(Workload, &Arc<Value>)]) {
         let peers: Vec<_> = workloads.iter().map(|(workload, _)| workload.peer()).collect();
-        let ties = crate::workload::find_ties(
-            &peers,
-            |server, _, host| peers[server].answers_to(workloads[server].1, host, "shop", &self.inventory),
-            |_, _| false,
-        );
+        let inventory: &dyn Inventory = &self.inventory;
+        let sources: Vec<_> = workloads.iter().map(|(_, object)| (&***object, inventory)).collect();
+        let ties = crate::workload::find_ties(&peers, &sources, |_, _| true);
         for ((workload, _), ties) in workloads.iter_mut().zip(ties).filter(|(_, ties)| ties.watched_by.is_some()) {
-            workload.tie(&ties);
+            workload.tie(&crate::workload::Ties { watched_by: ties.watched_by, ..Default::default() });
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{array_at, text_at};
+use crate::kubernetes::{Search, array_at, text_at};
 use crate::operators::OperatorFeature;
 use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::advice::step::{ANTI_AFFINITY, AdviceStep, preferred_anti_affinity_term};
@@ -139,8 +139,8 @@ fn find_master_workload<'a>(scene: &Scene<'a>) -> Option<&'a Value> {
     let host =
         workload.servers().next()?.config.as_ref()?.replicaof_host_per_start_command().next()??.split('.').next()?;
     let name = Some(host.strip_suffix("-0").unwrap_or(host)).filter(|name| *name != workload.object.name)?;
-    let master = scene.redis_candidates_in_namespace().iter().find(|other| text_at(other, "/metadata/name") == name)?;
-    Some(master)
+    let named = scene.search_redis_candidates(&Search::stating([name]));
+    named.into_iter().find(|other| text_at(other, "/metadata/name") == name)
 }
 
 fn suggest_anti_affinity(scene: &Scene, workload_to_avoid: &Value) -> Fix {

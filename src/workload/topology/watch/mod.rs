@@ -1,5 +1,6 @@
 //! Links Sentinels to the servers and the other Sentinels of their topology, which may run in other workloads.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
@@ -7,7 +8,7 @@ use serde_json::Value;
 
 use super::Topology;
 use super::replica::stateful_set_name_of_pod;
-use crate::kubernetes::{Inventory, ObjectRef, Pointer, Seen, json};
+use crate::kubernetes::{Inventory, ListIndex, ObjectRef, Pointer, Search, Seen, json};
 use crate::redis::has_placeholder;
 use crate::workload::model::Workload;
 use crate::workload::role::Role;
@@ -138,20 +139,19 @@ struct MasterKey<'a> {
     namespace: &'a str,
 }
 
-/// Returns, for each of `peers`, the other workloads' Sentinels that monitor its servers or its masters. The `usize`
-/// arguments of both callbacks are indices into `peers`.
+/// Returns, for each of `peers`, the other workloads' Sentinels that monitor its servers or its masters.
 ///
-/// `answers_to(server, sentinels, host)` returns true if `host`, which the workload `sentinels` monitors, resolves to
-/// the workload `server`; the first such server is used. `is_same_application` returns true if two workloads belong to
-/// one application, judging by their names.
+/// `sources` has the object of each peer, with the objects around it; without them, no server counts as monitored.
+/// `is_same_application` takes two indices into `peers`, and returns true if the first workload means the second by the
+/// latter's name.
 pub(crate) fn find_ties(
     peers: &[Peer],
-    answers_to: impl Fn(usize, usize, &str) -> bool,
+    sources: &[(&Value, &dyn Inventory)],
     is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<Ties> {
     let mut ties = vec![Ties::default(); peers.len()];
     for ServerAndSentinelIndices { server, sentinels } in
-        pair_servers_with_sentinels_of_other_workloads(peers, answers_to)
+        pair_servers_with_sentinels_of_other_workloads(peers, sources, &is_same_application)
     {
         if let Some((ties, sentinels)) = ties.get_mut(server).zip(peers.get(sentinels)) {
             ties.watched_by = Some(sentinels.object.clone());
@@ -214,30 +214,67 @@ struct ServerAndSentinelIndices {
     sentinels: usize,
 }
 
-/// Finds the workloads whose servers are monitored by the Sentinels of another workload.
+/// Finds the workloads whose servers are monitored by the Sentinels of another workload. A host means the first
+/// workload that answers to it.
 fn pair_servers_with_sentinels_of_other_workloads(
     peers: &[Peer],
-    is_server_at_host_that_sentinels_monitor: impl Fn(usize, usize, &str) -> bool,
+    sources: &[(&Value, &dyn Inventory)],
+    is_same_application: impl Fn(usize, usize) -> bool,
 ) -> Vec<ServerAndSentinelIndices> {
-    let mut servers: HashMap<&str, Vec<(usize, &Peer)>> = HashMap::new();
-    for (index, peer) in peers.iter().enumerate().filter(|(_, peer)| peer.has_servers) {
-        servers.entry(&peer.object.namespace).or_default().push((index, peer));
+    let mut servers: HashMap<&str, NamespaceServers> = HashMap::new();
+    for (index, (peer, (object, _))) in peers.iter().zip(sources).enumerate().filter(|(_, (peer, _))| peer.has_servers)
+    {
+        let servers = servers.entry(&peer.object.namespace).or_default();
+        if let Some(service) = peer.governing_service.as_deref() {
+            servers.by_governing_service.entry(service).or_default().push(index);
+        }
+        servers.objects.push((index, *object));
     }
     let mut watched = Vec::new();
-    for (sentinels, peer) in peers.iter().enumerate() {
+    for (sentinels, (peer, (_, inventory))) in peers.iter().zip(sources).enumerate() {
         for (_, host) in &peer.masters {
-            let candidates = list_namespaces_host_may_resolve_in(host, &peer.object.namespace)
-                .into_iter()
-                .filter_map(|name| servers.get(name));
-            let others = candidates.flatten().filter(|(_, server)| server.object != peer.object);
-            let first_match = others
-                .map(|(index, _)| *index)
-                .filter(|server| is_server_at_host_that_sentinels_monitor(*server, sentinels, host))
-                .min();
+            let mut candidates = BTreeSet::new();
+            for namespace in list_namespaces_host_may_resolve_in(host, &peer.object.namespace) {
+                if let Some(servers) = servers.get(namespace) {
+                    candidates.extend(servers.list_candidates(namespace, host, *inventory));
+                }
+            }
+            let first_match = candidates.into_iter().find(|index: &usize| {
+                peers.get(*index).zip(sources.get(*index)).is_some_and(|(server, (object, _))| {
+                    server.object != peer.object
+                        && server.answers_to(object, host, &peer.object.namespace, *inventory)
+                        && is_same_application(sentinels, *index)
+                })
+            });
             watched.extend(first_match.map(|server| ServerAndSentinelIndices { server, sentinels }));
         }
     }
     watched
+}
+
+/// The workloads with servers in one namespace, as indices into `peers`.
+#[derive(Default)]
+struct NamespaceServers<'a> {
+    objects: Vec<(usize, &'a Value)>,
+    by_label: OnceCell<ListIndex>,
+    by_governing_service: HashMap<&'a str, Vec<usize>>,
+}
+
+impl NamespaceServers<'_> {
+    /// Lists the workloads that may answer to `host`, which begins with the name of a Service or of one of its Pods.
+    fn list_candidates(&self, namespace: &str, host: &str, inventory: &dyn Inventory) -> Vec<usize> {
+        let mut candidates = Vec::new();
+        for name in host.split('.').take(2) {
+            candidates.extend(self.by_governing_service.get(name).into_iter().flatten().copied());
+        }
+        let service = inventory.service(namespace, host.split('.').next().unwrap_or_default()).found();
+        if let Some(selector) = service.and_then(|service| json::at(service, "/spec/selector")?.as_object()) {
+            let index = self.by_label.get_or_init(|| ListIndex::new(self.objects.iter().map(|(_, object)| *object)));
+            let found = index.find(&Search::having(selector)).into_iter();
+            candidates.extend(found.filter_map(|position| Some(self.objects.get(position)?.0)));
+        }
+        candidates
+    }
 }
 
 /// Returns the namespaces that a host such as `cart`, `cart.shop` or `cart-0.cart.shop` may be in.
