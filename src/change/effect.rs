@@ -117,8 +117,12 @@ impl WorkloadUpdate<'_> {
             self.add_changes_pending_restart(&mut change);
         }
         set_worst_data_outcome(&mut change, &scene);
-        // A workload without Pods has no keys in memory.
-        change.data.take_if(|data| *data == DataOutcome::Lost && old.workload.replicas.value() == Some(&0));
+        // A workload without Pods has no keys in memory, and a component that its resource leaves out has no claim either.
+        if old.workload.replicas.value() == Some(&0) {
+            change.data.take_if(|data| {
+                *data == DataOutcome::Lost || (*data == DataOutcome::Loaded && old.component().is_some())
+            });
+        }
         let shares_volume =
             matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown | DataOutcome::NoLongerSaved));
         if is_different_object(old, new)
