@@ -12,7 +12,7 @@ use super::request::maker::usual_user;
 use super::request::sender::Sender;
 use super::resolve::{Resolution, WorkloadCache};
 use super::verdict::{Hook, Judged, Operation, Request, Verdict};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, Snapshot, is_kruise_in_place_update, json};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Search, Seen, Snapshot, is_kruise_in_place_update};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Finding, SettingGroup, setting_group_of_rule};
@@ -136,21 +136,7 @@ impl<'a> Simulation<'a> {
 
     /// Answers a look-up. A workload gets only the Services, budgets and autoscalers that may be its own.
     fn answer(&self, lookup: &Lookup, object: &Value, old: Option<&Arc<Value>>) -> Seen<Vec<Arc<Value>>> {
-        let Lookup::All(kind, namespace) = lookup else { return self.inventory.answer(lookup) };
-        let name = ObjectRef::of(object);
-        if Kind::of(&name).and_then(|kind| kind.template) != Some("/spec/template")
-            || object["spec"]["template"].is_null()
-        {
-            return self.inventory.answer(lookup);
-        }
-        let search = if **kind == Kind::VERTICAL_POD_AUTOSCALER {
-            Search::stating([name.name.as_str()])
-        } else if **kind == Kind::SERVICE || **kind == Kind::POD_DISRUPTION_BUDGET {
-            let versions = [object].into_iter().chain(old.map(|old| &**old));
-            let labels =
-                versions.filter_map(|version| json::at(version, "/spec/template/metadata/labels")?.as_object());
-            Search::selecting(namespace, labels).or_pod_of(&name.name)
-        } else {
+        let Some(search) = Search::for_neighbours(lookup, object, old.map(|old| &**old)) else {
             return self.inventory.answer(lookup);
         };
         self.inventory.search(lookup, &search).map(|objects| objects.into_iter().cloned().collect())

@@ -11,6 +11,9 @@ use serde_json::{Map, Value};
 use super::clients::NamedClient;
 use super::fields::{array_at, text_at};
 use super::json;
+use super::kinds::Kind;
+use super::lookup::Lookup;
+use super::object::ObjectRef;
 
 /// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
 /// `POD_INDEX`.
@@ -59,6 +62,24 @@ impl Search {
     /// Wants the objects with one of `texts` as their name, cluster IP, port name or autoscaler's target.
     pub(crate) fn stating<'a>(texts: impl IntoIterator<Item = &'a str>) -> Self {
         Self(vec![texts.into_iter().map(|text| Key::Text(text).id()).collect()])
+    }
+
+    /// Wants the Services, budgets or autoscalers of a workload, before or after an update; `None` for any other list.
+    pub(crate) fn for_neighbours(list: &Lookup, workload: &Value, old: Option<&Value>) -> Option<Self> {
+        let Lookup::All(kind, namespace) = list else { return None };
+        let name = ObjectRef::of(workload);
+        if Kind::of(&name)?.template != Some("/spec/template") || workload["spec"]["template"].is_null() {
+            return None;
+        }
+        if **kind == Kind::VERTICAL_POD_AUTOSCALER {
+            return Some(Self::stating([name.name.as_str()]));
+        }
+        if **kind != Kind::SERVICE && **kind != Kind::POD_DISRUPTION_BUDGET {
+            return None;
+        }
+        let labels =
+            [workload].into_iter().chain(old).filter_map(|version| json::at(version, TEMPLATE_LABELS)?.as_object());
+        Some(Self::selecting(namespace, labels).or_pod_of(&name.name))
     }
 
     /// Wants the snapshots and CronJobs that may back up a claim whose name begins with `prefix`.

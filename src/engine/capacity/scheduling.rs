@@ -35,11 +35,7 @@ pub(crate) fn find_vertical_pod_autoscaler<'a>(
     let search = Search::stating(workloads.iter().map(|workload| workload.name.as_str()));
     let autoscalers =
         inventory.search(&vertical_pod_autoscalers_lookup(&workloads.first()?.namespace), &search).found()?;
-    MemoryAutoscaler::find_for_container(
-        autoscalers.into_iter().map(|autoscaler| &**autoscaler),
-        workloads,
-        container_name,
-    )
+    MemoryAutoscaler::find_for_container(autoscalers.into_iter().map(AsRef::as_ref), workloads, container_name)
 }
 
 impl<'a> Assessor<'_, 'a> {

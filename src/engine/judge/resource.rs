@@ -75,13 +75,10 @@ fn judge_operator_component(
         component_models.extend(all_components.into_iter().filter(|other| other.name() != component.name));
     }
     let resource = Resource { object, components: &component_models };
-    let mut findings = with_assessor_outside_admission(
-        policies,
-        resource,
-        inventory,
-        resource_component.provenance.models,
-        |assessor| judge_first_component(&assessor, resource, &resource_component.provenance),
-    );
+    let provenance = &resource_component.provenance;
+    let mut findings = with_assessor_outside_admission(policies, resource, inventory, provenance.models, |assessor| {
+        judge_first_component(&assessor, resource, provenance)
+    });
     findings.retain(|finding| !component.is_twin || is_from_live_server_query(&finding.finding));
     findings
 }

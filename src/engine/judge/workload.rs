@@ -65,28 +65,25 @@ pub(super) fn judge_first_component(assessor: &Assessor, resource: Resource, pro
     };
     let chart = ChartMessages::for_resource(&with_rendering, resource, provenance.parent_chart);
     let operator_chart = OperatorChartMessages::for_resource(object, provenance.parent_chart, provenance.values);
+    assessments.retain(|assessment| creation.action_for_finding(assessment, component_model) != Action::Off);
     let mut findings = Vec::with_capacity(assessments.len());
     for mut assessment in assessments {
         let action = creation.action_for_finding(&assessment, component_model);
-        if action == Action::Off {
-            continue;
-        }
         let unapplied = explain_unapplied_fix(assessor, &assessment, action, object, provenance);
+        let finding = &mut assessment.finding;
         match &chart {
-            Some(chart) if action == Action::Mutate => {
-                chart.rewrite_applied_fix_as_helm_values(&mut assessment.finding);
-            }
-            Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(&mut assessment.finding),
+            Some(chart) if action == Action::Mutate => chart.rewrite_applied_fix_as_helm_values(finding),
+            Some(chart) => chart.rewrite_unfixed_advice_as_helm_values(finding),
             None => {}
         }
         if let Some(chart) = &operator_chart {
-            chart.rewrite(&mut assessment.finding);
+            chart.rewrite(finding);
         }
         if let (Some(chart), Some(values)) = (&chart, provenance.values) {
-            chart.remark_on_helm_values_chart_ignores(&mut assessment.finding, values, provenance.unread_keys);
+            chart.remark_on_helm_values_chart_ignores(finding, values, provenance.unread_keys);
         }
         if find_managing_owner_kind(object).is_some()
-            && let Some(fix) = &mut assessment.finding.fix
+            && let Some(fix) = &mut finding.fix
         {
             fix.make_manual(&fix.description.clone());
         }
