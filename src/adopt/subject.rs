@@ -128,8 +128,11 @@ impl AdoptionCandidate {
 
     pub(super) fn from_manifest(policies: &Policies, manifest: &ManifestWorkload, is_enforced: bool) -> Self {
         let policy = policies.of(&Target::workload(&manifest.workload, manifest.object()));
-        let mut subject =
-            Self::new(Workload::clone(&manifest.workload), Arc::clone(manifest.written_object()), policy.derivation);
+        let mut subject = Self::new(
+            manifest.model_for_sizing().into_owned(),
+            Arc::clone(manifest.written_object()),
+            policy.derivation,
+        );
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
         subject.resize_command = Some(

@@ -147,11 +147,11 @@ pub(super) fn find_doubt(workload: &ManifestWorkload, pods: &RedisPodIndex, poli
 }
 
 fn find_shortage(workload: &ManifestWorkload, policy: &Policy) -> Option<MemoryShortage> {
-    workload.workload.servers().find_map(|container| {
+    let model = workload.model_for_sizing();
+    model.servers().find_map(|container| {
         let maxmemory = container.config.as_ref()?.maxmemory.value().filter(|setting| setting.value > 0)?.value;
         let limit = container.memory.limit_bytes()?;
-        let server =
-            BoundedServer { workload: &workload.workload, object: workload.object(), container, maxmemory, limit };
+        let server = BoundedServer { workload: &model, object: workload.object(), container, maxmemory, limit };
         MemoryShortage::find(server, policy.derivation)
     })
 }
@@ -183,7 +183,7 @@ fn double_memory(
     policy: &Policy,
     measurement: Option<&Measurement>,
 ) -> Option<MoreMemory> {
-    let model = &*workload.workload;
+    let model = &*workload.model_for_sizing();
     let fullest = model.live.iter().max_by_key(|server| server.answers.bytes_counted_for_maxmemory())?;
     let server = model.container_of(fullest)?;
     let when_full = fullest.answers.bytes_counted_for_maxmemory().max(fullest.answers.info.number(MAXMEMORY))?;

@@ -26,7 +26,7 @@ use crate::kubernetes::{Inventory, Lookup, ObjectRef, Place, Pointer, Search};
 use crate::operators::{Component, FieldNote};
 use crate::policy::{IgnoredRule, Policies, Target, labels_of};
 use crate::purpose::KnownPurpose;
-use crate::rules::IGNORE;
+use crate::rules::{Context, Derivation, Door, IGNORE, Lifecycle, Scene};
 use crate::workload::{ModelCache, Peer, Surroundings, Workload, find_ties};
 use crate::yaml::{Diagnostic, Location};
 
@@ -296,6 +296,13 @@ impl<'a> ManifestWorkload<'a> {
             Some(part) => &part.inventory,
             None => &self.inventory,
         }
+    }
+
+    /// Returns the model as the rules size it, which knows of replicas in other workloads.
+    pub(crate) fn model_for_sizing(&self) -> Cow<'_, Workload> {
+        let context = Context::new(Door::Files, Lifecycle::MayHoldData, Derivation::default());
+        let scene = Scene::new(&context, &self.workload, self.object(), self.inventory());
+        scene.model_with_external_replicas().map_or(Cow::Borrowed(&self.workload), Cow::Owned)
     }
 
     /// Returns the manifests that are visible to this workload, without the objects that an operator would create.

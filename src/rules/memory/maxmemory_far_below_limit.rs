@@ -22,7 +22,8 @@ rule! {
     ///
     /// ## What it checks
     /// The rule reports a maxmemory that is below 40% of the memory limit, and below what the policy would set. A server passes
-    /// if a snapshot that copies everything and a slow replica would together bring it above 90% of the limit.
+    /// if a snapshot that copies everything and a slow replica would together bring it above 90% of the limit, if its own
+    /// output buffers need that limit, or if the limit is the default that Plimsoll itself gives.
     ///
     /// ## Why it matters
     /// Redis evicts keys or refuses writes at maxmemory, while the node keeps memory reserved that is never used. Often the
@@ -69,6 +70,7 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             // Files on a memory-backed volume also count against the memory limit, so such a server is skipped.
             if maxmemory == 0
                 || maxmemory >= limit / 5 * 2
+                || scene.default_memory_limit() == Some(limit)
                 || server.storage.as_ref().is_some_and(Storage::is_in_memory)
             {
                 continue;
@@ -95,6 +97,9 @@ impl SceneRule for MaxmemoryFarBelowLimit {
             let lower_limit = Sizing::for_server(derivation, workload, server)
                 .with_peak(demand.with_safety_margin().peak(maxmemory))
                 .limit(Need::Maxmemory(maxmemory), 0);
+            if lower_limit >= limit {
+                continue;
+            }
             let fix = Fix::manual_from_options(vec![
                 AdviceStep::set_directive(size::MAXMEMORY, higher_maxmemory).into(),
                 AdviceStep::Memory(size::format_quantity(lower_limit)).into(),

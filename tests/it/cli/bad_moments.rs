@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::support::command::{conforms, piped, plimsoll, root};
+use crate::support::command::{conforms, fix_stream, piped, plimsoll, root};
 use crate::support::namespace::{Namespace, warns_of};
 use crate::support::policy::{file_with_only, only, policies_with_only, policy_file};
 use crate::support::releases::documents;
-use crate::support::statefulset::statefulset;
+use crate::support::statefulset::{headless_service, statefulset};
 
 const RULE: &str = "burst-exceeds-headroom";
 const MEMORY_RULES: [&str; 3] = [RULE, "fork-headroom-thin", "maxmemory-missing"];
@@ -252,5 +252,29 @@ fn burst_rule_predicts_every_measured_oom_kill_by_a_slow_reader() {
         // A replica that was not dropped had not filled its buffer.
         let may_die = percent >= 95 || line.contains("replicas_left=1");
         assert!(if is_killed { is_foretold } else { may_die || !is_foretold }, "{line}: {findings:?}");
+    }
+}
+
+#[test]
+fn the_audit_and_check_name_one_limit_for_a_master_with_replicas_in_another_workload() {
+    let args = ["--maxmemory", "250mb", "--client-output-buffer-limit", "replica 1gb 512mb 60"];
+    let memory = json!({"limits": {"memory": "256Mi"}, "requests": {"memory": "256Mi"}});
+    let master = statefulset("main").args(&args).container("resources", memory).build();
+    let replica = statefulset("copy").args(&["--replicaof", "main-0.main", "6379"]).build();
+    let manifests = format!("{master}\n---\n{replica}\n---\n{}", headless_service("main"));
+    assert_has(&piped(&["check", "-", "-o", "json"], manifests.clone()).out, "raise the limit to 1347Mi");
+    let audit = piped(&["audit", "-A", "--from-dump", "-", "-o", "json"], manifests).json();
+    assert_has(&audit["audit"]["nextSteps"], "raise the limit to 1347Mi");
+}
+
+#[test]
+fn a_limit_that_fix_has_chosen_is_not_called_too_high() {
+    let buffer = ["--client-output-buffer-limit", "pubsub 512mb 256mb 60"];
+    for args in [[&["--maxmemory", "200mb"], &buffer[..]].concat(), vec!["--maxmemory", "50mb"]] {
+        let set = statefulset("cart").args(&args).container("resources", json!({})).build();
+        let fixed = fix_stream(&[], set.to_string()).out;
+        assert_has(&fixed, "limits");
+        let report = piped(&["check", "-", "--all", "-o", "json"], fixed).out;
+        assert!(!report.contains("maxmemory-far-below-limit"), "{report}");
     }
 }
