@@ -9,21 +9,23 @@ mode: observe
 enforceLabel: ""
 # The profile for workloads that no RedisPolicy matches: baseline, bounded, production, resilient or cache.
 profile: bounded
-# The memory limit of a new server that names no memory, or none. With "", bounded and resilient give 512Mi, and the others none.
+# The memory limit of a new server that names no memory, such as 1Gi, or none. With "", the profile decides (docs/policies.md).
 defaultMemory: ""
 # Pins the rules to a version, such as "0.12", so that a newer rule only warns. Without a pin, the newest rules apply.
 ruleset: ""
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/tools.md).
 # A RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.
 writeTo: workload
-# Images in your own registry that are copies of public ones. Without an entry, such a server may get no maxmemory.
+# Images in your own registry that are copies of public ones. Without an entry, such a server needs its own memory limit,
+# and may get no maxmemory.
 #   - {match: registry.example.com/docker/redis, like: redis}
 images: []
 # RedisPolicyExceptions in the release's namespace count under the profile and under every policy (docs/policies.md).
+# Whoever may create one there can lift a denial.
 exceptions:
   enabled: true
-# A MutatingAdmissionPolicy that gives such Pods their maxmemory and request while no webhook answers (docs/reference/plans.md).
-# Needs Kubernetes 1.36, or 1.34 with the feature gate.
+# Under writeTo: pods, a MutatingAdmissionPolicy that gives new Pods their maxmemory and request while no webhook answers
+# (docs/reference/plans.md). Needs Kubernetes 1.36, or 1.34 with the feature gate.
 planPolicy:
   enabled: false
 # Namespaces that the webhook never sees, besides kube-system and the release's own.
