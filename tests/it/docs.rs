@@ -104,6 +104,17 @@ fn documented_commands_print_the_documented_output() {
     }
 }
 
+#[test]
+fn report_commands_of_the_readme_run_on_its_cluster() {
+    let blocks = blocks_of(&root().join("README.md"));
+    let block = blocks.iter().find(|block| block.text.contains("plimsoll report ")).unwrap();
+    let dump = root().join("tests/fixtures/readme/cluster.yaml");
+    let script = block.text.replace("audit -A", &format!("audit -A --no-exit-codes --from-dump='{}'", dump.display()));
+    let folder = tempfile::tempdir().unwrap();
+    let printed = output(&format!("set -e\ncd '{}'\n{script}echo each command passed", folder.path().display()));
+    assert!(printed.contains("each command passed"), "{printed}");
+}
+
 /// What a command of a page prints.
 fn output(command: &str) -> String {
     let program = Path::new(env!("CARGO_BIN_EXE_plimsoll")).parent().unwrap();

@@ -54,6 +54,14 @@ fn list_cases(row: &str) -> Vec<(StatefulSet, Outcome)> {
             (cart().request("256Mi"), Outcome::Raised("/resources/requests/memory", json!("1Gi"))),
             (cart().container("readinessProbe", probe), Outcome::Raised("/readinessProbe/timeoutSeconds", json!(5))),
         ],
+        "no memory limit," => {
+            let refused = |server: StatefulSet| (server, Outcome::Refused("memory-limit-missing"));
+            vec![
+                refused(unlimited(json!({})).args(&["--replicaof", "192.0.2.1", "6379"])),
+                refused(unlimited(json!({})).args(&["--maxmemory-policy", "allkeys-lru"])),
+                refused(unlimited(json!({})).image("registry.example.com/team/redis:7.4")),
+            ]
+        }
         "a `maxmemory` above" => vec![
             (cart().args(&["--maxmemory", "769mb"]), Outcome::Refused("maxmemory-above-ratio")),
             (cart().args(&["--maxmemory", "768mb"]), Outcome::Patched("1Gi", "768mb")),
@@ -82,7 +90,7 @@ fn each_row_of_the_table_is_what_the_webhook_does() {
     let readme = read("README.md");
     let rows = readme.lines().skip_while(|line| !line.starts_with("| a new Redis with")).skip(2);
     let rows: Vec<&str> = rows.take_while(|line| line.starts_with('|')).collect();
-    assert_eq!(rows.len(), 8);
+    assert_eq!(rows.len(), 9);
     for row in rows {
         for (index, (server, outcome)) in list_cases(row.trim_start_matches("| ")).into_iter().enumerate() {
             let admitted = admit(&server.build());
