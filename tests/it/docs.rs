@@ -3,13 +3,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
 
 use plimsoll::kubernetes::{Kind, KindRole};
 use plimsoll::policy::Policies;
 use serde_json::Value;
 
 use crate::support::command::{piped, root};
-use crate::support::renewal::is_blessing;
+use crate::support::renewal::{assert_file_holds, is_blessing};
+use crate::support::settings::NEWEST_RULESET;
 use crate::support::statefulset::statefulset;
 
 /// Stands in a page for any lines of an output.
@@ -20,6 +22,9 @@ const FOLDERS: [&str; 5] = ["", "docs", "docs/development", "docs/reference", "d
 
 /// The page whose commands need a cluster. `chart::tutorial` runs them.
 pub(crate) const TUTORIAL: &str = "docs/tutorial.md";
+
+/// Held while a test renews a page, since two tests may write the same one.
+static RENEWAL: Mutex<()> = Mutex::new(());
 
 /// One block between three backticks.
 pub(crate) struct Block {
@@ -48,6 +53,7 @@ impl Block {
             text.push_str(&renewed(expected, &printed));
         }
         if text != self.text {
+            let _renewal = RENEWAL.lock().unwrap_or_else(PoisonError::into_inner);
             let file = root().join(&self.page);
             let page = fs::read_to_string(&file).unwrap();
             fs::write(file, page.replacen(&self.text, &text, 1)).unwrap();
@@ -250,6 +256,40 @@ fn documented_dump_command_includes_every_audited_kind() {
         assert!(is_named, "docs/audit.md: `{command}` lacks {}", kind.plural);
     }
     assert!(page.contains(" mutatingwebhookconfigurations."), "the forecast depends on the webhook's selector");
+}
+
+/// Returns `page` with this version in each tag of Plimsoll's image, and the newest ruleset in each pin.
+fn with_current_versions(page: &str) -> String {
+    let tag = regex::Regex::new(r"(plimsoll:|IMAGE:)\d+\.\d+\.\d+").unwrap();
+    let pin = regex::Regex::new(r#"(--ruleset[ =]|ruleset = ")\d+\.\d+"#).unwrap();
+    let page = tag.replace_all(page, concat!("${1}", env!("CARGO_PKG_VERSION")));
+    pin.replace_all(&page, format!("${{1}}{NEWEST_RULESET}").as_str()).into_owned()
+}
+
+#[test]
+fn only_image_tags_and_pins_get_the_current_versions() {
+    let old = "plimsoll:0.1.0 --ruleset=0.1 ruleset = \"0.2\" redis:7.4.1, from 0.1.0";
+    let version = env!("CARGO_PKG_VERSION");
+    assert_eq!(
+        with_current_versions(old),
+        format!("plimsoll:{version} --ruleset={NEWEST_RULESET} ruleset = \"{NEWEST_RULESET}\" redis:7.4.1, from 0.1.0")
+    );
+}
+
+#[test]
+fn the_manual_names_the_current_image_and_ruleset() {
+    let _renewal = RENEWAL.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut pages = vec![root().join("README.md")];
+    pages.extend(markdown(&root().join("docs")));
+    pages.extend(markdown(&root().join("docs/reference")));
+    for file in pages {
+        let page = fs::read_to_string(&file).unwrap();
+        let current = with_current_versions(&page);
+        // Other modules renew some of these pages meanwhile.
+        if current != page {
+            assert_file_holds(&file, &current);
+        }
+    }
 }
 
 /// The anchors that GitHub gives to the headings of a page.
