@@ -36,16 +36,17 @@ fn webhook_reference_page_is_up_to_date() {
     let file = root().join("docs/reference/webhooks.md");
     let page = fs::read_to_string(&file).unwrap();
     let (introduction, _) = page.split_once(MARKER).unwrap();
-    let tables = write_tables(&read("webhooks.yaml"), &read("conditions.yaml"));
+    let tables = write_tables(&read("webhooks.yaml"));
     assert_file_holds(&file, &format!("{introduction}{MARKER}{tables}"));
 }
 
 #[test]
-fn every_condition_is_used_and_written_once() {
+fn every_condition_is_used_explained_and_written_once() {
     let conditions: Conditions = read("conditions.yaml");
     let mut used = names_in(&read("webhooks.yaml"));
     let mut expressions = BTreeSet::new();
     for (name, condition) in &conditions.0 {
+        assert!(!condition.about.is_empty(), "`{name}` is not explained");
         used.extend(references(&condition.cel).map(str::to_owned));
         assert!(expressions.insert(conditions.expand(&condition.cel)), "`{name}` repeats another entry");
     }
@@ -61,7 +62,7 @@ fn names_in(table: &Table) -> BTreeSet<String> {
     names
 }
 
-fn write_tables(table: &Table, conditions: &Conditions) -> String {
+fn write_tables(table: &Table) -> String {
     let mut text = "\n## Webhooks\n\n| webhook | purpose | operations | conditions | without an answer |\n".to_owned();
     text.push_str("|---|---|---|---|---|\n");
     for webhook in table.webhooks() {
@@ -76,10 +77,6 @@ fn write_tables(table: &Table, conditions: &Conditions) -> String {
         for rule in table.rules(name) {
             writeln!(text, "| `{name}.*` | `{}` | {} |", rule.api_version, rule.resources.join(", ")).unwrap();
         }
-    }
-    text.push_str("\n## Conditions\n\n| condition | meaning |\n|---|---|\n");
-    for name in names_in(table) {
-        writeln!(text, "| `{name}` | {} |", conditions.0[&name].about).unwrap();
     }
     text
 }
