@@ -42,7 +42,12 @@ impl WorkloadAdoptionPlan {
             lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&replica.pod)));
             lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", replica.pod));
         }
-        lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat it after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
+        // The old master would accept writes for some seconds after the failover, and then drop them.
+        lines.push(format!(
+            "# On {}, run `CLIENT PAUSE 30000 WRITE` just before the next step. Before Redis 6.2, stop the writers instead.",
+            master.pod
+        ));
+        lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat both after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
         lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", master.pod));
         lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&master.pod)));
         if is_on_delete {
