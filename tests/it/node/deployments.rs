@@ -34,8 +34,7 @@ impl Deployment {
         let mut objects = without_namespace(&text);
         objects.iter_mut().for_each(fit_to_node);
         let configuration: String = objects.iter().flat_map(list_texts).collect();
-        let password = Regex::new(r"(?m)^\s*requirepass (\S+)").unwrap().captures(&configuration);
-        let deployment = Self { node, namespace, password: password.map(|found| found[1].to_owned()) };
+        let deployment = Self { node, namespace, password: find_password(&configuration) };
 
         let (workloads, mut others): (Vec<Value>, Vec<Value>) =
             objects.into_iter().partition(|it| it["apiVersion"] == "apps/v1");
@@ -129,6 +128,18 @@ fn list_texts(object: &Value) -> Vec<String> {
     data.filter_map(Value::as_str).map(|text| format!("{text}\n")).collect()
 }
 
+/// Returns the first password without its quotes. An empty one turns the login off, and the server then refuses `AUTH`.
+fn find_password(configuration: &str) -> Option<String> {
+    let pattern = Regex::new(r#"(?m)^\s*requirepass[ \t]+(?:"(.*)"|'(.*)'|(\S+))"#).unwrap();
+    for found in pattern.captures_iter(configuration) {
+        let (_, [password]) = found.extract();
+        if !password.is_empty() {
+            return Some(password.to_owned());
+        }
+    }
+    None
+}
+
 fn fit_to_node(value: &mut Value) {
     match value {
         Value::Object(fields) => {
@@ -142,6 +153,20 @@ fn fit_to_node(value: &mut Value) {
         }
         Value::Array(items) => items.iter_mut().for_each(fit_to_node),
         _ => {}
+    }
+}
+
+#[test]
+fn a_password_loses_its_quotes_and_an_empty_one_is_none() {
+    for (configuration, expected) in [
+        ("requirepass hush\n", Some("hush")),
+        ("  requirepass \"two words\"\n", Some("two words")),
+        ("requirepass ''\nrequirepass 'hush'\n", Some("hush")),
+        ("requirepass \"\"\n", None),
+        ("requirepass \nport 6379\n", None),
+        ("# requirepass foobared\n", None),
+    ] {
+        assert_eq!(find_password(configuration).as_deref(), expected, "{configuration}");
     }
 }
 
