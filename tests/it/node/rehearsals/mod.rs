@@ -12,6 +12,7 @@ mod network_policy;
 mod precautions;
 mod reader;
 mod running_set;
+mod sentinel_order;
 mod sentinel_sets;
 mod single_servers;
 mod site;

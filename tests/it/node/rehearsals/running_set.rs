@@ -229,23 +229,26 @@ impl<'a> RunningSet<'a> {
         if is_joined { Ok(()) } else { Err(replies) }
     }
 
+    /// Succeeds if each Sentinel reaches the master and all its replicas.
+    pub(super) fn check_sentinels(&self) -> Result<(), String> {
+        let (prefix, port) = if self.release.is_some() { ("store", 26379) } else { ("watchers", 5000) };
+        for address in self.list_addresses(prefix) {
+            let (client, name) = (format!("timeout 10 redis-cli -h {address} -p {port}"), self.master_name());
+            let seen =
+                self.site.shell(&format!("{client} SENTINEL MASTER {name}; {client} SENTINEL REPLICAS {name}")).stdout;
+            if !seen.contains("flags\nmaster\n") || seen.matches("flags\nslave\n").count() < PODS - 1 {
+                return Err(seen);
+            }
+        }
+        Ok(())
+    }
+
     /// Waits for one master with its replicas, and until each Sentinel reaches them all.
     fn await_set(&self) {
-        let (prefix, port) = if self.release.is_some() { ("store", 26379) } else { ("watchers", 5000) };
         wait_until(&format!("a whole set in {}", self.site.namespace), PATIENCE, || {
             self.check_servers()?;
             self.site.check_rollouts("deployments")?;
-            for address in self.list_addresses(prefix) {
-                let (client, name) = (format!("timeout 10 redis-cli -h {address} -p {port}"), self.master_name());
-                let seen = self
-                    .site
-                    .shell(&format!("{client} SENTINEL MASTER {name}; {client} SENTINEL REPLICAS {name}"))
-                    .stdout;
-                if !seen.contains("flags\nmaster\n") || seen.matches("flags\nslave\n").count() < PODS - 1 {
-                    return Err(seen);
-                }
-            }
-            Ok(())
+            self.check_sentinels()
         });
     }
 }
