@@ -18,6 +18,8 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 pub(super) const SYSTEM: &str = "plimsoll-system";
 /// The other tests of the node must not meet this webhook: it is asked only about namespaces with this label.
 const LABEL: &str = "tests.plimsoll.dev/in-cluster";
+/// What the default profile derives from 128Mi for a server that saves.
+const MAXMEMORY: &str = "55mb";
 
 /// Installs it once, as docs/install.md says, one step after the other. The folder of its certificate.
 pub(super) fn install(cluster: &ControlPlane) -> &'static Path {
@@ -92,7 +94,7 @@ fn set(name: &str) -> String {
 /// Creates one set, and says whether it was let in, and fixed.
 fn create(cluster: &ControlPlane, namespace: &str, name: &str) -> Result<(), String> {
     let ran = cluster.kubectl(&["create", "-n", namespace, "-o", "json", "-f", "-"], &set(name));
-    let fixed = ran.stdout.contains("--maxmemory") && ran.stdout.contains("96mb");
+    let fixed = ran.stdout.contains("--maxmemory") && ran.stdout.contains(MAXMEMORY);
     if ran.ok && fixed { Ok(()) } else { Err(format!("{}{}", ran.stdout, ran.stderr)) }
 }
 
@@ -102,7 +104,7 @@ fn guarded(node: &Node) -> String {
     wait_until("the API server to ask Plimsoll's Pods", PATIENCE, || {
         let args = ["create", "--dry-run=server", "-n", &namespace, "-o", "json", "-f", "-"];
         let ran = node.cluster.kubectl(&args, &set("probe"));
-        if ran.stdout.contains("96mb") { Ok(()) } else { Err(format!("{}{}", ran.stderr, pods(&node.cluster))) }
+        if ran.stdout.contains(MAXMEMORY) { Ok(()) } else { Err(format!("{}{}", ran.stderr, pods(&node.cluster))) }
     });
     namespace
 }
@@ -118,7 +120,7 @@ fn in_cluster_webhook_patches_every_create_during_a_rolling_restart() {
 
     node.cluster.apply(&namespace, include_str!("../../fixtures/node/cache.yaml"));
     node.await_pod_ready(&namespace, "cache-0");
-    assert_eq!(node.config_get(&namespace, "cache-0", "maxmemory"), (96 * 1024 * 1024).to_string());
+    assert_eq!(node.config_get(&namespace, "cache-0", "maxmemory"), (72 * 1024 * 1024).to_string(), "it never forks");
 
     let over = AtomicBool::new(false);
     let created = std::thread::scope(|scope| {
