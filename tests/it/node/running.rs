@@ -30,15 +30,15 @@ fn said(node: &Node, namespace: &str, more: &[&str]) -> Vec<String> {
 fn live_audit_reports_maxmemory_drift_and_in_place_resize() {
     let Some(node) = shared("live_audit_reports_maxmemory_drift_and_in_place_resize") else { return };
     let namespace = node.cluster.namespace("running");
-    let cache = CACHE.replace("args: [", "args: [--maxmemory, 96mb, ");
+    let cache = CACHE.replace("args: [", "args: [--maxmemory, 72mb, ");
     node.cluster.apply(&namespace, &cache);
     node.await_pod_ready(&namespace, "cache-0");
     assert_eq!(said(node, &namespace, &[]), [""; 0]);
 
     node.redis_cli(&namespace, "cache-0", &["config", "set", "maxmemory", "20mb"], "").done();
-    let differs = "cache-0: maxmemory is 20mb, but the configuration sets 96mb";
+    let differs = "cache-0: maxmemory is 20mb, but the configuration sets 72mb";
     assert_eq!(said(node, &namespace, &[]), [differs]);
-    node.redis_cli(&namespace, "cache-0", &["config", "set", "maxmemory", "96mb"], "").done();
+    node.redis_cli(&namespace, "cache-0", &["config", "set", "maxmemory", "72mb"], "").done();
 
     let resize = r#"{"spec": {"containers": [{"name": "redis", "resources": {"limits": {"memory": "256Mi"}}}]}}"#;
     node.cluster
@@ -49,7 +49,7 @@ fn live_audit_reports_maxmemory_drift_and_in_place_resize() {
         let limit = &pod["status"]["containerStatuses"][0]["resources"]["limits"]["memory"];
         if limit == "256Mi" { Ok(()) } else { Err(format!("{limit} {}", pod["status"]["conditions"])) }
     });
-    let left_behind = "cache-0: runs with maxmemory 96mb, but its Pod's limit was changed to 256Mi, which gives 192mb";
+    let left_behind = "cache-0: runs with maxmemory 72mb, but its Pod's limit was changed to 256Mi, which gives 152mb";
     assert_eq!(said(node, &namespace, &[]), [left_behind]);
 }
 
