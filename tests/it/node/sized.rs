@@ -30,21 +30,23 @@ fn deploy(node: &Node, purpose: &str) -> String {
 #[ignore = "long: `make test-all` runs it"]
 fn a_full_cache_evicts_and_a_full_queue_keeps_its_jobs() {
     let Some(node) = shared("a_full_cache_evicts_and_a_full_queue_keeps_its_jobs") else { return };
-    let writes: String = (0..2000).map(|key| format!("SETRANGE key{key} 100000 x\n")).collect();
     for purpose in ["cache", "queue"] {
         let namespace = deploy(node, purpose);
         let ask = |words: &[&str], stdin: &str| node.redis_cli(&namespace, "redis-0", words, stdin).stdout;
+        // Each value takes over 100 kB, so they can't all fit.
+        let count = node.config_get(&namespace, "redis-0", "maxmemory").parse::<usize>().unwrap() / 80_000;
+        let writes: String = (0..count).map(|key| format!("SETRANGE key{key} 100000 x\n")).collect();
         let taken = ask(&[], &writes).lines().filter(|reply| *reply == "100001").count();
         let kept: usize = ask(&["dbsize"], "").trim().parse().unwrap();
         let pod = node.cluster.get("pod", &namespace, "redis-0");
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0);
-        assert!((400..2000).contains(&kept), "{purpose} holds {kept} keys");
-        assert_eq!(taken, if purpose == "cache" { 2000 } else { kept });
+        assert!((400..count).contains(&kept), "{purpose} holds {kept} keys");
+        assert_eq!(taken, if purpose == "cache" { count } else { kept });
         if purpose == "queue" {
             ask(&["shutdown", "nosave"], "");
             wait_until("the jobs after a restart", PATIENCE, || {
-                let count = ask(&["dbsize"], "");
-                if count.trim() == kept.to_string() { Ok(()) } else { Err(count) }
+                let size = ask(&["dbsize"], "");
+                if size.trim() == kept.to_string() { Ok(()) } else { Err(size) }
             });
         }
     }
