@@ -45,20 +45,29 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
     let after = fs::read(&copy).unwrap();
     let is_encrypted = String::from_utf8_lossy(&before).contains("\nsops:");
     let refusal = if is_encrypted { "SOPS has encrypted it" } else { "is shared through a YAML anchor" };
-    if answer.err.contains(refusal) && after == before {
+    let is_undecoded = std::str::from_utf8(&before).is_err() && answer.err.contains("bytes that are not UTF-8");
+    if (answer.err.contains(refusal) || is_undecoded) && after == before {
         return Ok(false);
     }
     if answer.err.contains("not fixed") {
         return Err(answer.err);
     }
     let [old, new] = [&before, &after].map(|bytes| String::from_utf8_lossy(bytes));
-    if list_comments(&old) != list_comments(&new) {
+    // JSON has comments only in scripts, where the rest of the line is more than the comment.
+    let has_lost_comment = if copy.extension().is_some_and(|extension| extension == "json") {
+        old.matches(" # ").count() != new.matches(" # ").count()
+    } else {
+        list_comments(&old) != list_comments(&new)
+    };
+    if has_lost_comment {
         return Err("a comment is lost".to_owned());
     }
     if old.matches("plimsoll.dev/applied").count() != new.matches("plimsoll.dev/applied").count() {
         return Err("a mark is written".to_owned());
     }
-    if answer.out.contains("Held back for the sake of a deployed server") && !options.contains(&"--new") {
+    let is_held_back =
+        answer.out.contains("Held back for the sake of a deployed server") || answer.out.contains("Only --new writes");
+    if is_held_back && !options.contains(&"--new") {
         return fix_copy(original, &[options, &["--new"]].concat());
     }
     let policy: Vec<&str> = options.iter().copied().filter(|option| !["--unsafe", "--new"].contains(option)).collect();
