@@ -19,6 +19,7 @@ pub mod json;
 mod keys;
 mod kinds;
 mod layered;
+mod list_index;
 mod logins;
 mod lookup;
 mod lookup_rounds;
@@ -66,6 +67,7 @@ pub(crate) use self::keys::ConfigMapOrSecretKeys;
 #[doc(hidden)]
 pub use self::kinds::{Kind, KindRole};
 pub(crate) use self::layered::Layered;
+pub(crate) use self::list_index::ListIndex;
 #[doc(hidden)]
 pub use self::lookup::Lookup;
 pub(crate) use self::lookup_rounds::LookupRounds;
@@ -96,7 +98,7 @@ pub(crate) use self::redis_words::{
 };
 #[doc(hidden)]
 pub use self::search::Search;
-pub(crate) use self::search::{ListIndex, POD_INDEX, POD_NAME};
+pub(crate) use self::search::{POD_INDEX, POD_NAME};
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};
 pub(crate) use self::selected_workloads::{LabelledWorkload, WorkloadsByLabel};
 pub(crate) use self::selector::{SelectorOperator, hash_each_label, selector_matches_labels, service_selects_labels};
