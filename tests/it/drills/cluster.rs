@@ -36,6 +36,26 @@ fn first_suggested_step_forms_a_redis_cluster_from_new_nodes() {
     run_all(&[|program| never_formed(program, 3), |program| never_formed(program, 6)]);
 }
 
+#[test]
+#[ignore = "long: redis-cli assigns some thousand slots one at a time"]
+fn two_suggested_steps_join_nodes_that_have_all_lost_their_nodes_file() {
+    run_all(&[|program| {
+        let (mut nodes, stage) = form(program, 0, "");
+        for node in &mut nodes {
+            let conf = node.folder.join("redis.conf");
+            fs::write(&conf, fs::read_to_string(&conf).unwrap() + "cluster-config-file new.conf\n").unwrap();
+            node.restart();
+        }
+        let step = stage.await_reason("slots-unassigned")["nextSteps"][0].take();
+        stage.shell(step["command"].as_str().unwrap()).done();
+        for node in &nodes {
+            await_answer(node, &["cluster", "info"], "cluster_known_nodes:3");
+        }
+        stage.drill("slots-unassigned", "CLUSTERDOWN", || nodes.iter().try_for_each(write));
+        restart_and_count(&mut nodes, &[]);
+    }]);
+}
+
 fn never_formed(program: &Path, count: usize) {
     let mut nodes: Vec<Redis> = (0..count).map(|_| start_node(program, "")).collect();
     let stage = stage_of(&nodes);
