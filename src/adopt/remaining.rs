@@ -297,7 +297,19 @@ impl WorkloadAdoptionPlan {
         if subject.is_component() && !subject.has_maxmemory_in_resource() {
             let advice =
                 format!("write {} into its manifest, deploy it, and adopt it again", self.describe_lasting_amounts());
-            return self.build_step_with_rollout(&advice, self.format_lasting_fix_command());
+            let step = self.build_step_with_rollout(&advice, self.format_lasting_fix_command());
+            // An operator that sends a maxmemory to running servers replaces no Pod for it.
+            let has_limits = self.servers.iter().all(|server| server.limit == self.find_lasting_limit());
+            return match &subject.restart {
+                Some(restart) if has_limits && subject.start_step.is_some() => {
+                    let effect = restart.describe_effect_of_applying();
+                    RemainingStep {
+                        advice: format!("{advice}. `adopt` then prints a last step, which {effect}"),
+                        ..step
+                    }
+                }
+                _ => step,
+            };
         }
         let Some(step) = &subject.start_step else {
             return RemainingStep::new("its operator has yet to replace its Pods, so wait for that".to_owned(), None);
