@@ -25,6 +25,7 @@ pub(crate) enum Client {
     LoneEdit,
     /// Terraform's `kubernetes_manifest`.
     Terraform,
+    Adopt,
     Other,
 }
 
@@ -58,13 +59,14 @@ impl Sender {
         match self.manager.as_str() {
             "kubectl-edit" | "kubectl-patch" => Client::LoneEdit,
             TERRAFORM_MANIFEST if may_own_workload(&self.fields) => Client::Terraform,
+            "plimsoll-adopt" => Client::Adopt,
             _ => Client::Other,
         }
     }
 
     /// Returns true for the commands that remove an annotation only if their user says so.
     pub(crate) fn removes_annotations_on_purpose(&self) -> bool {
-        self.client() == Client::LoneEdit || ["kubectl-annotate", "plimsoll-adopt"].contains(&self.manager.as_str())
+        matches!(self.client(), Client::LoneEdit | Client::Adopt) || self.manager == "kubectl-annotate"
     }
 
     /// Returns true for a tool that deploys a manifest.

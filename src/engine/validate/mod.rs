@@ -61,13 +61,14 @@ use super::notices::Notices;
 use super::request::kind::RequestKind;
 use super::request::needs::LookupNeeds;
 use super::request::review::Review;
+use super::request::sender::Client;
 use super::resource::{ComponentModel, Resource, find_component};
 use super::verdict::{Hook, Judged, Verdict};
 use crate::engine::history::History;
 use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
 use crate::patch::ownership::{self, Record};
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
-use crate::rules::Finding;
+use crate::rules::{Finding, Measurement, rule_adds_maxmemory};
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     let findings = match review.kind {
@@ -297,15 +298,15 @@ fn collect_prior_findings(policies: &Policies, review: &Review, assessments: &[A
         ..PriorFindings::default()
     };
     // A new component, such as embedded Sentinels, may keep a finding that the same field already caused in another
-    // component.
+    // component. An undo returns an adopted resource to the missing maxmemory that it had before.
+    let is_undo = review.client == Client::Adopt && Measurement::read_if_adopted(stored.object).is_some();
     for Assessment { component_index, finding, .. } in assessments {
         let is_added =
             review.new.get(*component_index).is_some_and(|component| find_component(&old, component.name()).is_none());
-        if is_added
-            && prior_findings
-                .in_stored_objects
-                .iter()
-                .any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap)
+        let mut earlier = prior_findings.in_stored_objects.iter();
+        if (is_undo && rule_adds_maxmemory(&finding.rule) && review.operator.is_some())
+            || (is_added
+                && earlier.any(|old| old.rule == finding.rule && old.at == finding.at && finding.gap <= old.gap))
         {
             prior_findings.inherited.push(finding.clone());
         }
