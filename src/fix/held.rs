@@ -137,7 +137,8 @@ impl HeldServer<'_> {
         for danger in dangers {
             let step = danger.describe_step();
             let is_in_command = self.run.is_some() && danger.only_waits_for_another_change();
-            if !is_in_command && !danger.is_covered_by(&taken) && !steps.contains(&step) {
+            if !is_in_command && !danger.is_covered_by(&taken) && !steps.iter().any(|earlier| earlier.ends_with(&step))
+            {
                 steps.push(step);
             }
         }
