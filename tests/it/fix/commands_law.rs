@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::thread;
 
+use regex::Regex;
+
 use super::deployed::read;
 use crate::support::command::{Answer, root};
 use crate::support::fixtures::list_manifests;
@@ -86,7 +88,13 @@ fn try_fix(files: [(&str, &str); 2], command: &str, printed: &str) -> Option<Str
         return (!said.contains(&promise)).then(|| format!("it does not say `{promise}`: {said}"));
     }
     let workload = find_option(command, "--workload")?;
-    let staying = list_staying(&repository, command, &workload, find_kind_above(printed, command));
+    let mut staying = list_staying(&repository, command, &workload, find_kind_above(printed, command));
+    // The command was for one component of a resource. Another may keep a finding of that rule for its own reason.
+    if let Some((fixed, left)) = said.split_once("left to you") {
+        let names_component =
+            |text: &str, rule: &str| Regex::new(&format!(r"  {rule} \(\S+/\S+\)")).unwrap().is_match(text);
+        staying.retain(|rule| !(names_component(fixed, rule) && names_component(left, rule)));
+    }
     (!staying.is_empty()).then(|| format!("it leaves {staying:?}: {said}"))
 }
 
