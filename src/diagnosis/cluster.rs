@@ -204,11 +204,13 @@ fn diagnose_unassigned_slots(set: &ServerSet, nodes: &[&RedisInstance]) -> Optio
         return Some(Diagnosis::unknown("the Cluster is forming"));
     }
     let node = nodes.iter().max_by_key(|node| (!knows_no_other_node(node), count_unassigned_slots(node)))?;
+    let have_all_lost_peers = nodes.len() > 1
+        && nodes.iter().all(|node| knows_no_other_node(node) && node.sum_keyspace_counter_over_databases("keys") > 0);
     // A node without peers may have lost its nodes.conf. Giving it all slots would create a second Cluster.
     let cure = if let Some(cure) = plan_cluster_creation_if_all_nodes_are_empty(set) {
         cure
-    } else if nodes.len() > 1 && nodes.iter().all(|node| knows_no_other_node(node)) && set.have_all_servers_answered() {
-        // All have lost their nodes.conf. `--cluster create` refuses nodes with keys, and the next audit assigns the slots.
+    } else if have_all_lost_peers && set.have_all_servers_answered() {
+        // `--cluster create` refuses nodes with keys, and the next audit assigns the slots.
         plan_cluster_meet(node, nodes)
             .with_data_loss_warning("if two nodes hold a slot's keys, as a master and its replica did, either may win")
     } else if knows_no_other_node(node) || !set.have_all_servers_answered() {

@@ -331,6 +331,14 @@ fn does_not_assign_all_slots_to_a_node_without_peers() {
 }
 
 #[test]
+fn nodes_with_keys_that_have_all_lost_their_peers_are_introduced() {
+    let cart = shape("cart", Topology::Cluster, 3);
+    let nodes = ["a", "b", "c"].map(|host| server(&cart, host, "cluster_enabled:1 db0:keys=37"));
+    let commands = list_commands(&nodes);
+    assert!(commands.len() == 2 && commands.iter().all(|command| command.contains("CLUSTER MEET")), "{commands:?}");
+}
+
+#[test]
 fn a_cluster_is_created_only_of_enough_nodes_that_are_all_new() {
     let cart = shape("cart", Topology::Cluster, 6);
     let mut nodes = ["a", "b", "c", "d", "e", "f"].map(|host| server(&cart, host, "cluster_enabled:1"));
