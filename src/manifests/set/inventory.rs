@@ -4,19 +4,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::{DocumentId, ManifestSet};
+use super::{DocumentId, ManifestSet, WorkloadsByService};
 use crate::kubernetes::{
     ClientIndex, Inventory, Kind, KindRole, Lookup, Search, Seen, WorkloadsByLabel, index_clients_by_service,
 };
 use crate::manifests::clients::read_as_redis_client_with_services_if_proxy;
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::lists::ObjectsByNamespace;
-
-/// The workloads that connect to each Service, and those that it selects. One pass over the workloads finds both.
-pub(super) struct WorkloadsByService {
-    clients: ClientIndex,
-    selected: ClientIndex,
-}
 
 /// Answers look-ups without regard to the requesting workload's file: if several objects share a name, the first is
 /// returned.

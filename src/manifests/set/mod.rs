@@ -12,7 +12,6 @@ use serde_json::Value;
 
 pub(super) use self::duplicates::parent_folder_of_path;
 use self::duplicates::warn_about_duplicates_within_folder;
-use self::inventory::WorkloadsByService;
 use super::assumption::RenderAssumption;
 use super::definitions::drop_crd_schemas;
 use super::document::ManifestDocument;
@@ -25,7 +24,7 @@ use super::relevance::split_notes_by_relevance;
 use super::render::RenderingOrigin;
 use super::unjudged::{UnjudgedObject, find_owning_resources_of_unsupported_operators};
 use super::unseen::UnseenClusterObjects;
-use crate::kubernetes::{Kind, ListIndex, ObjectRef, Search, text_at};
+use crate::kubernetes::{ClientIndex, Kind, ListIndex, ObjectRef, Search, text_at};
 use crate::policy::Labels;
 use crate::workload::RenderingFacts;
 use crate::yaml::{self, Diagnostic};
@@ -35,6 +34,12 @@ pub(crate) struct Caveat {
     pub(crate) note: Diagnostic,
     /// The text of the caveat without the name of the Helm release.
     pub(crate) topic: String,
+}
+
+/// The workloads that connect to each Service, and those that it selects. One pass over the workloads finds both.
+struct WorkloadsByService {
+    clients: ClientIndex,
+    selected: ClientIndex,
 }
 
 /// The Services of a namespace that may select a Redis, as indices of documents.
