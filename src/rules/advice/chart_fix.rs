@@ -36,6 +36,10 @@ pub(crate) enum ChartTopic {
     /// The Helm value that renders the field at the finding's place.
     Field,
     Directive(&'static str),
+    /// The line at the finding's place, if that is in a configuration file or sets this directive.
+    Line(&'static str),
+    Claim,
+    Image,
     Probes,
     StartupProbe,
     Affinity,
@@ -218,6 +222,12 @@ impl<'a> ChartFix<'a> {
             (ChartTopic::Resources, _) => section.resources.to_owned(),
             (ChartTopic::Field, _) => self.keys.find_helm_key_for_field(&self.finding.at.at)?,
             (ChartTopic::Directive(name), _) => return self.note_if_chart_cannot_set_directive(name),
+            (ChartTopic::Line(name), _) => self.find_helm_key_of_line(name)?,
+            (ChartTopic::Claim, _) => section.persistence?.first().copied().or(section.claim_size)?.to_owned(),
+            (ChartTopic::Image, _) if self.keys.chart.images.is_empty() || self.container.role == Role::Sentinel => {
+                return None;
+            }
+            (ChartTopic::Image, _) => "image".to_owned(),
             (ChartTopic::Probes | ChartTopic::StartupProbe, None) => return Some(self.note_that_chart_has_no_value()),
             (ChartTopic::Probes, Some(_)) => return None,
             (ChartTopic::StartupProbe, Some(prefix)) => format!("{prefix}startupProbe"),
@@ -227,6 +237,17 @@ impl<'a> ChartFix<'a> {
             (ChartTopic::SentinelLogin, _) => self.keys.chart.sentinel_secret?.to_owned(),
         };
         Some(self.note_referring_to_key(&key))
+    }
+
+    /// Returns `None` for a place that is no line of the configuration, such as a mount or a Service.
+    fn find_helm_key_of_line(&self, directive: &str) -> Option<String> {
+        let (config, place) = (self.container.config.as_ref()?, &self.finding.at);
+        let setting = config.directive(directive);
+        let mut sources = config.files.iter().chain(setting.value().map(|setting| &setting.origin));
+        if !sources.any(|source| source.object == place.object && source.at == place.at) {
+            return None;
+        }
+        Some(self.find_helm_key_of_directive_at(place)?.values_key_of_directive_or_its_enclosing_map(directive))
     }
 
     /// Returns a note that the chart has no value for the directive; `None` if the chart has such a value.

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{Snapshot, array_at, text_at};
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::context::Lifecycle;
 use crate::rules::define::door::Door;
 use crate::rules::define::harm::Harm;
@@ -72,6 +73,7 @@ rule! {
         harm: Some(Harm::FailedStart),
         is_essential: true,
         is_partial_at_admission: true,
+        chart_topic: Some(ChartTopic::Line("include")),
     }
 }
 

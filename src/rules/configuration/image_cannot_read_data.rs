@@ -1,6 +1,7 @@
 //! An update to an image that can't load the data files that the previous image wrote.
 
 use crate::redis::Product;
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::door::Door;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::{Doors, FixSafety};
@@ -100,6 +101,7 @@ rule! {
         harm: Some(Harm::FailedStart),
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,
+        chart_topic: Some(ChartTopic::Image),
     }
 }
 

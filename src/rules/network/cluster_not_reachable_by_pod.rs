@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, is_exposed_outside_cluster, iter_strings_at, json, text_at};
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::FixSafety;
 use crate::rules::define::profile::{DENY, Profiles, WARN};
@@ -65,6 +66,7 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
         needs: &["Service"],
         harm: Some(Harm::Unreachable),
+        chart_topic: Some(ChartTopic::Line("cluster-preferred-endpoint-type")),
     }
 }
 

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::kubernetes::{ObjectRef, Place, Pointer, Search, array_at, text_at};
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::FixSafety;
@@ -63,6 +64,7 @@ rule! {
         needs: &["Service"],
         harm: Some(Harm::Unreachable),
         is_essential: true,
+        chart_topic: Some(ChartTopic::Line("bind")),
     }
 }
 

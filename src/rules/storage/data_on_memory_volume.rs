@@ -1,5 +1,6 @@
 //! Reports a server that writes snapshots or an append-only file to a memory-backed emptyDir.
 
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::context::Context;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::FixSafety;
@@ -55,6 +56,7 @@ rule! {
         profiles: Profiles::all(WARN).production(DENY),
         harm: Some(Harm::OomKill),
         loses_data: Some(Severity::Medium),
+        chart_topic: Some(ChartTopic::Claim),
     }
 }
 

@@ -6,6 +6,7 @@ use serde::Deserialize;
 use crate::kubernetes::{Pointer, string_in_map};
 use crate::operators::OperatorFeature;
 use crate::purpose::KnownPurpose;
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::info::FixSafety;
 use crate::rules::define::input::RequiredRuleInput;
 use crate::rules::define::profile::{DENY, OFF, ProfileAction, Profiles, WARN};
@@ -107,6 +108,7 @@ rule! {
         feature: Some(OperatorFeature::Claim),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
+        chart_topic: Some(ChartTopic::Claim),
     }
 }
 

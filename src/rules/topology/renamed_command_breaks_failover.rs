@@ -2,6 +2,7 @@
 
 use crate::kubernetes::Place;
 use crate::redis::has_placeholder;
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::info::FixSafety;
 use crate::rules::define::profile::{DENY, Profiles, WARN};
 use crate::rules::define::registry::rule;
@@ -71,6 +72,7 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN).production(DENY),
+        chart_topic: Some(ChartTopic::Line("rename-command")),
     }
 }
 
