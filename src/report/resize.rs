@@ -10,6 +10,7 @@ use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{DEFAULT_PROFILE, PROFILE_NAMES, Policy};
 use crate::rules::IGNORE;
 use crate::rules::maxmemory::size;
+use crate::workload::is_from_helm_chart;
 
 /// The command, apart from the size.
 #[derive(Debug, Clone)]
@@ -34,9 +35,7 @@ impl ResizeCommand {
     /// Names the Helm release of `object`, since a chart is otherwise rendered under its own name.
     pub(crate) fn with_release_of(mut self, object: &Value, owner: Option<&TemplateOwner>) -> Self {
         // A GitOps repository usually names a chart, and does not hold it.
-        let is_of_chart = string_in_map(object, "/metadata/labels", "helm.sh/chart").is_some()
-            || string_in_map(object, "/metadata/labels", "app.kubernetes.io/managed-by") == Some("Helm");
-        if is_of_chart && matches!(owner, Some(TemplateOwner::GitOps(_))) {
+        if is_from_helm_chart(object) && matches!(owner, Some(TemplateOwner::GitOps(_))) {
             self.settings.push_str(" --allow-download");
         }
         let [name, namespace] = ["meta.helm.sh/release-name", "meta.helm.sh/release-namespace"]

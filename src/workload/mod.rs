@@ -64,7 +64,7 @@ pub(crate) use self::assumption::format_assuming_that_phrase;
 pub(crate) use self::charts::{
     ChartMode, ChartRelease, ChartSection, DirectiveEdit, DirectiveForm, HelmDirectiveKeys, HelmValueEdit,
     IntendedEffect, KnownChart, MisplacedValue, OpsTreeChart, ParentChart, RequiredHelmValue, SUBCHART_HINT,
-    UserReleaseValues, find_name_of_matching_bitnami_resources_preset, find_values_section,
+    UserReleaseValues, find_name_of_matching_bitnami_resources_preset, find_values_section, is_from_helm_chart,
 };
 #[doc(hidden)]
 pub use self::config::Config;

@@ -17,9 +17,13 @@ use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT};
+use crate::workload::is_from_helm_chart;
 
 /// The maximum number of findings that a denial lists.
 const MAX_FINDINGS_IN_DENIAL: usize = 50;
+
+const HELM_NOTE: &str = "Note: its settings are in the release's Helm values, where the key may stand below a subchart's \
+    name, such as `redis`. If the chart has no such value, change its template or use a post-renderer";
 
 /// Builds the verdict on a request.
 pub(super) fn build_verdict(judged: Vec<Judged>, mut warnings: Vec<String>, denial: &DenialFormatter) -> Verdict {
@@ -38,6 +42,7 @@ pub(super) fn build_verdict(judged: Vec<Judged>, mut warnings: Vec<String>, deni
         lines.insert(0, denial.format_first_line());
         warnings.clear();
         lines.extend(unapplied.lines.iter().map(|line| to_printable_line(line)));
+        lines.extend(is_from_helm_chart(&review.request.object).then(|| HELM_NOTE.to_owned()));
         for clauses in describe_unknown_images(policies, review) {
             lines.push(to_printable_line(&format!("Note: {}", clauses.join("; "))));
         }

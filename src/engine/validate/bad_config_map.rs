@@ -103,7 +103,7 @@ pub(super) fn explain_config_map_denial(review: &Review, denied: &[&Finding]) ->
         let ObjectRef { kind, name, .. } = &reader.workload.object;
         lines.push(format!(
             "{kind}/{name} has a checksum in its Pod template. If this release changes it, the Pods restart anyway with the \
-             stored ConfigMap, and again if you revert it. Run `plimsoll check` before you merge"
+             stored ConfigMap, and again if you revert it"
         ));
     }
     lines.iter().map(|line| to_printable_line(line)).collect()

@@ -1,8 +1,6 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
-use serde_json::Value;
-
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
@@ -10,7 +8,7 @@ use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::unread_config::format_arguments;
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Pointer, Quantity, string_in_map, to_printable_line};
+use crate::kubernetes::{Pointer, Quantity, to_printable_line};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size;
 use crate::rules::{
@@ -184,9 +182,6 @@ impl DenialFormatter<'_> {
                     .to_owned(),
             );
         }
-        if is_from_helm_chart(&review.request.object) {
-            notes.push("set this in the release's Helm values, where the key may stand below a subchart's name, such as `redis`".to_owned());
-        }
         if review.request.operation != Operation::Create {
             return notes;
         }
@@ -199,11 +194,6 @@ impl DenialFormatter<'_> {
         }
         notes
     }
-}
-
-fn is_from_helm_chart(object: &Value) -> bool {
-    string_in_map(object, "/metadata/labels", "app.kubernetes.io/managed-by") == Some("Helm")
-        || string_in_map(object, "/metadata/labels", "helm.sh/chart").is_some()
 }
 
 /// Lists the steps that give a server a limit and an equal request. A request of the whole Pod must cover it.

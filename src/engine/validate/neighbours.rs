@@ -98,7 +98,9 @@ fn add_findings_of_config_map_edit<'a>(
 ) {
     // The edit may remove a file or a key that the Pods need to start.
     let start = Assessor { door: Door::Files, scope: Scope::FailedStart, ..*assessor };
-    add_or_replace(&mut findings.current, start.assess(resource));
+    let mut failed_starts = start.assess(resource);
+    ChartMessages::rewrite_all_advice_as_helm_values(assessor, resource, &mut failed_starts);
+    add_or_replace(&mut findings.current, failed_starts);
     let prior_assessments = Assessor { surroundings: before, ..start }.assess(prior);
     findings.prior.in_stored_objects.extend(prior_assessments.into_iter().map(Assessment::into_finding));
     // A create doesn't show what the running servers have loaded.

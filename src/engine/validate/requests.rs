@@ -49,8 +49,9 @@ pub(super) fn replace_memory_request_advice(
         } else if is_memory_request_lowered(find_component(&review.old, component.name()), assessment, request)
             && action_at_admission(review, assessment, prior_findings) == Action::Deny
         {
+            let raise = assessment.finding.fix.as_ref().map(|fix| fix.description.clone()).unwrap_or_default();
             assessment.finding.replace_fix_with_advice(format!(
-                "raise the request to the limit; or, to get a Pending Pod onto a node, lower the limit to {} too if the data \
+                "{raise}; or, to get a Pending Pod onto a node, lower the limit to {} too if the data \
                  fits, and delete that Pod",
                 request.text
             ));

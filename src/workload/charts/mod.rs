@@ -94,6 +94,11 @@ pub(crate) fn find_values_section(object: &Value, container_name: &str) -> Optio
     release.values_section_of_server_or_sentinel(container_name == "sentinel")?.resources.strip_suffix(".resources")
 }
 
+/// Returns true if the labels show that some chart rendered the object, known or not.
+pub(crate) fn is_from_helm_chart(object: &Value) -> bool {
+    get_label(object, "app.kubernetes.io/managed-by") == Some("Helm") || get_label(object, "helm.sh/chart").is_some()
+}
+
 fn get_label<'a>(object: &'a Value, key: &str) -> Option<&'a str> {
     string_in_map(object, "/metadata/labels", key)
 }

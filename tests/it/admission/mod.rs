@@ -12,6 +12,7 @@ mod chart_values;
 mod claims;
 mod config_maps;
 mod default_limits;
+mod denials;
 mod dry_runs;
 mod exceptions;
 mod exposure;
