@@ -16,7 +16,9 @@ use super::request::marks::RequestMarks;
 use super::request::review::Review;
 use super::request::sender::{Sender, read_last_applied_configuration};
 use super::verdict::{Hook, Operation, Request, Verdict};
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, Snapshot, is_kruise_in_place_update};
+use crate::kubernetes::{
+    Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, SharedList, Snapshot, is_kruise_in_place_update,
+};
 use crate::patch::ownership::{MarkContent, ParsedMark, have_same_pod_template};
 use crate::patch::plan::{self, PLAN, expand_plan_if_present, has_expanded_plan, has_plan, without_plan};
 use crate::patch::{self, Mark};
@@ -57,11 +59,21 @@ pub(super) fn expand_plans_in_request(hook: Hook, request_as_sent: &Request) -> 
 /// Expands the plans of the workloads that `lookup` found. ReplicaSets and `ControllerRevisions` are expanded by the
 /// code that reads them.
 pub(super) fn expand_plans_in_lookup_result(seen: &mut Snapshot, lookup: Lookup) {
-    let Some(objects) = seen.look(&lookup).found() else { return };
-    if objects.iter().any(is_workload_with_plan) {
-        let objects = objects.iter().map(expand_plan_if_present).collect();
+    if let Some(objects) = seen.look(&lookup).found().and_then(expand_plans_of_workloads) {
         seen.insert(lookup, Seen::Found(objects));
     }
+}
+
+/// Does the same for a shared list, once for all who read it.
+pub(super) fn expand_plans_in_shared_list(list: &Arc<SharedList>) -> Arc<SharedList> {
+    struct Expanded(Option<Arc<SharedList>>);
+    let expanded = list.index(|objects| Expanded(expand_plans_of_workloads(objects).map(SharedList::new)));
+    Arc::clone(expanded.0.as_ref().unwrap_or(list))
+}
+
+/// Returns `None` if no workload among `objects` has a plan.
+fn expand_plans_of_workloads(objects: &[Arc<Value>]) -> Option<Vec<Arc<Value>>> {
+    objects.iter().any(is_workload_with_plan).then(|| objects.iter().map(expand_plan_if_present).collect())
 }
 
 /// Reads the [`Intent`] of an update. Plimsoll doesn't patch the Pod template of a workload with a plan, so the whole

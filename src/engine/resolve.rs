@@ -19,7 +19,7 @@ use super::request::review::Review;
 use super::request::sender::{Client, Sender};
 use super::verdict::{Hook, Request, Verdict};
 use crate::kubernetes::managers::ARGO_CD;
-use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, Snapshot};
+use crate::kubernetes::{Kind, Lookup, LookupRounds, Seen, SharedList, Snapshot};
 use crate::patch::ownership::Update;
 use crate::patch::plan::has_plan;
 use crate::policy::Policies;
@@ -120,6 +120,11 @@ impl Resolution {
             self.unexpanded_lookups.push(lookup.clone());
         }
         self.seen.insert(lookup, seen);
+    }
+
+    /// Records a list without copying it.
+    pub(super) fn record_shared(&mut self, lookup: Lookup, list: &Arc<SharedList>) {
+        self.seen.insert_shared(lookup, planned::expand_plans_in_shared_list(list));
     }
 
     /// Records that a look-up failed or was late, and may succeed the next time.

@@ -10,9 +10,9 @@ use super::findings::evaluate::Scope;
 use super::request::kind::reason_kind_is_never_patched;
 use super::request::maker::usual_user;
 use super::request::sender::Sender;
-use super::resolve::{Resolution, WorkloadCache};
+use super::resolve::{Resolution, Step, WorkloadCache};
 use super::verdict::{Hook, Judged, Operation, Request, Verdict};
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Search, Seen, Snapshot, is_kruise_in_place_update};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Search, Snapshot, is_kruise_in_place_update};
 use crate::patch::{ownership, plan};
 use crate::policy::{Action, Mode, Policies, Policy};
 use crate::rules::{self, Finding, SettingGroup, setting_group_of_rule};
@@ -134,12 +134,27 @@ impl<'a> Simulation<'a> {
         resolution
     }
 
-    /// Answers a look-up. A workload gets only the Services, budgets and autoscalers that may be its own.
-    fn answer(&self, lookup: &Lookup, object: &Value, old: Option<&Arc<Value>>) -> Seen<Vec<Arc<Value>>> {
-        let Some(search) = Search::for_neighbours(lookup, object, old.map(|old| &**old)) else {
-            return self.inventory.answer(lookup);
-        };
-        self.inventory.search(lookup, &search).map(|objects| objects.into_iter().cloned().collect())
+    /// Answers look-ups. A workload gets only the Services, budgets and autoscalers that may be its own.
+    fn answer(&self, resolution: &mut Resolution, lookups: &[Lookup], object: &Value, old: Option<&Arc<Value>>) {
+        for lookup in lookups {
+            if let Some(search) = Search::for_neighbours(lookup, object, old.map(|old| &**old)) {
+                let found = self.inventory.search(lookup, &search);
+                resolution.record(lookup.clone(), found.map(|objects| objects.into_iter().cloned().collect()));
+            } else if let Some(list) = self.inventory.shared_list(lookup) {
+                resolution.record_shared(lookup.clone(), list);
+            } else {
+                resolution.record(lookup.clone(), self.inventory.answer(lookup));
+            }
+        }
+    }
+
+    fn finish(&self, resolution: &mut Resolution, object: &Value, old: Option<&Arc<Value>>) -> Verdict {
+        loop {
+            match resolution.advance() {
+                Step::Done(verdict) => return *verdict,
+                Step::LookUp(lookups) => self.answer(resolution, &lookups, object, old),
+            }
+        }
     }
 
     fn simulate_mutation(&self, object: &Arc<Value>, old: Option<&Arc<Value>>) -> SimulatedMutation {
@@ -162,10 +177,8 @@ impl<'a> Simulation<'a> {
             seen.draw_on(budget.clone()); // The simulation counts against the budget of the calling review.
         }
         let mut mutation = self.start(Hook::Mutate, request.clone(), seen);
-        for lookup in self.references {
-            mutation.record(lookup.clone(), self.answer(lookup, object, old));
-        }
-        let verdict = mutation.finish(&mut |lookup| self.answer(lookup, object, old));
+        self.answer(&mut mutation, self.references, object, old);
+        let verdict = self.finish(&mut mutation, object, old);
         SimulatedMutation { request, verdict, seen: mutation.into_seen() }
     }
 
@@ -178,7 +191,7 @@ impl<'a> Simulation<'a> {
         }
         let stored = plan::expand_plan_if_present(&request.object);
         // The validation reuses the look-up results and models of the mutation.
-        let verdict = self.start(Hook::Validate, request, seen).finish(&mut |lookup| self.answer(lookup, object, old));
+        let verdict = self.finish(&mut self.start(Hook::Validate, request, seen), object, old);
         let findings = verdict.judged.iter().map(|judged| &judged.finding);
         let mut withheld: Vec<Finding> = findings.filter(|finding| awaits_adoption(finding)).cloned().collect();
         let keeps_request =

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
 use super::search::Search;
+use super::shared_list::SharedList;
 use crate::budget::Budget;
 
 /// The result of a look-up. A forbidden or failed look-up is [`Seen::Unknown`], never [`Seen::Absent`].
@@ -58,6 +59,17 @@ pub trait Inventory {
     /// if the whole list is empty. An inventory without an index returns all objects.
     fn search(&self, list: &Lookup, _search: &Search) -> Seen<Vec<&Arc<Value>>> {
         self.look(list).map(|objects| objects.iter().collect())
+    }
+
+    /// Returns the objects that [`Inventory::look`] finds, with their indexes; `None` if it finds none, or if the
+    /// inventory keeps no such list.
+    fn shared_list(&self, _list: &Lookup) -> Option<&Arc<SharedList>> {
+        None
+    }
+
+    /// Returns the inventory's shared list, or else a copy of its objects; `None` if the list is empty or unknown.
+    fn share_or_copy(&self, list: &Lookup) -> Option<Arc<SharedList>> {
+        self.shared_list(list).cloned().or_else(|| self.answer(list).found().map(SharedList::new))
     }
 
     /// Returns the work and memory budget shared by all models that are built with this inventory; `None` if each model

@@ -9,6 +9,7 @@ use super::inventory::{Inventory, Seen};
 use super::lookup::Lookup;
 use super::object::ObjectRef;
 use super::search::Search;
+use super::shared_list::SharedList;
 use crate::budget::Budget;
 
 /// A view of another inventory in which one object is replaced or hidden.
@@ -58,6 +59,10 @@ impl Inventory for Layered<'_> {
             return self.look(list).map(|objects| objects.iter().collect());
         }
         self.base.search(list, search)
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.base.shared_list(list).filter(|_| self.list.as_ref() != Some(list))
     }
 
     fn budget(&self) -> Option<&Budget> {

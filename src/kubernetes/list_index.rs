@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -11,6 +12,7 @@ use super::json;
 use super::search::{
     Alternatives, Key, POD_NAME, Search, TEMPLATE_LABELS, hash_required_label, is_plain, read_labels, read_selector,
 };
+use super::shared_list::SharedList;
 
 /// The positions of a list's objects, by what searches ask of them.
 pub(crate) struct ListIndex {
@@ -42,6 +44,12 @@ impl ListIndex {
         }
         index.entries.sort_unstable();
         index
+    }
+
+    /// Returns at least those objects of `list` that `search` wants, in the list's order.
+    pub(crate) fn search<'a>(list: &'a SharedList, search: &Search) -> Vec<&'a Arc<Value>> {
+        let index = list.index(|objects| Self::new(objects.iter().map(|object| &**object)));
+        index.find(search).into_iter().filter_map(|position| list.objects().get(position)).collect()
     }
 
     /// Returns the positions of the objects that meet the rarest condition of `search`, in ascending order.

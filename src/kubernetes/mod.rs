@@ -40,6 +40,7 @@ mod search;
 mod secret;
 mod selected_workloads;
 mod selector;
+mod shared_list;
 mod snapshot;
 mod tree_size;
 mod webhook_token;
@@ -102,6 +103,8 @@ pub(crate) use self::search::{POD_INDEX, POD_NAME};
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};
 pub(crate) use self::selected_workloads::{LabelledWorkload, WorkloadsByLabel};
 pub(crate) use self::selector::{SelectorOperator, hash_each_label, selector_matches_labels, service_selects_labels};
+#[doc(hidden)]
+pub use self::shared_list::SharedList;
 pub use self::snapshot::Snapshot;
 pub(crate) use self::tree_size::estimate_parsed_json_bytes;
 pub(crate) use self::webhook_token::{WEBHOOK_TOKEN_DIGITS, hide_webhook_tokens, is_webhook_token};

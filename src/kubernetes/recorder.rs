@@ -11,6 +11,7 @@ use super::json;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
 use super::search::Search;
+use super::shared_list::SharedList;
 use crate::budget::Budget;
 
 /// A wrapper around an inventory that records every look-up. One is created for each model that is parsed.
@@ -92,6 +93,11 @@ impl Inventory for LookupRecorder<'_> {
     fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
         self.record_lookup(list, Some(search), true);
         self.inventory.search(list, search)
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.record_lookup(list, None, true);
+        self.inventory.shared_list(list)
     }
 
     fn budget(&self) -> Option<&Budget> {

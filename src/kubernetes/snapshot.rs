@@ -8,8 +8,11 @@ use serde_json::Value;
 use super::fields::text_at;
 use super::inventory::{Inventory, Seen};
 use super::kinds::Kind;
+use super::list_index::ListIndex;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
+use super::search::Search;
+use super::shared_list::SharedList;
 use crate::budget::Budget;
 
 /// A set of look-ups with their results. Any other look-up is unknown, or absent in a [complete](Snapshot::complete)
@@ -17,6 +20,8 @@ use crate::budget::Budget;
 #[derive(Debug, Clone, Default)]
 pub struct Snapshot {
     seen: HashMap<Lookup, Seen<Vec<Arc<Value>>>>,
+    /// The lists that a simulation shares with its inventory. They take the place of their entries in `seen`.
+    shared: HashMap<Lookup, Arc<SharedList>>,
     /// The look-ups that are unknown only because they failed or were late.
     failed: Vec<Lookup>,
     is_complete: bool,
@@ -59,11 +64,19 @@ impl Snapshot {
     /// Records the result of a look-up, replacing an earlier result.
     pub fn insert(&mut self, lookup: Lookup, seen: Seen<Vec<Arc<Value>>>) {
         self.failed.retain(|failed| *failed != lookup);
+        self.shared.remove(&lookup);
         self.seen.insert(lookup, seen);
+    }
+
+    /// Records a list that is not empty, without copying it.
+    pub(crate) fn insert_shared(&mut self, lookup: Lookup, list: Arc<SharedList>) {
+        self.insert(lookup.clone(), Seen::Absent);
+        self.shared.insert(lookup, list);
     }
 
     /// Records that a look-up failed or was late. Its result is unknown, with `needs` as the missing input.
     pub(crate) fn insert_failure(&mut self, lookup: Lookup, needs: String) {
+        self.shared.remove(&lookup);
         self.seen.insert(lookup.clone(), Seen::Unknown(needs));
         self.failed.push(lookup);
     }
@@ -114,6 +127,7 @@ impl Snapshot {
     /// Removes the result of one look-up.
     pub(crate) fn remove_lookup_result(&mut self, lookup: &Lookup) {
         self.seen.remove(lookup);
+        self.shared.remove(lookup);
         self.failed.retain(|failed| failed != lookup);
     }
 
@@ -123,7 +137,7 @@ impl Snapshot {
         self.seen.len()
     }
 
-    /// Yields all objects that were found. An object appears once for each look-up that found it.
+    /// Yields the objects that were found, except in shared lists, once for each look-up that found them.
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Arc<Value>> {
         self.seen.values().flat_map(|seen| match seen {
             Seen::Found(objects) => objects.as_slice(),
@@ -134,6 +148,9 @@ impl Snapshot {
 
 impl Inventory for Snapshot {
     fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
+        if let Some(list) = self.shared.get(lookup) {
+            return Seen::Found(list.objects());
+        }
         match self.seen.get(lookup) {
             Some(Seen::Found(objects)) if objects.is_empty() => Seen::Absent,
             Some(Seen::Found(objects)) => Seen::Found(objects),
@@ -142,6 +159,17 @@ impl Inventory for Snapshot {
             None if self.is_complete => Seen::Absent,
             None => Seen::Unknown(lookup.needs()),
         }
+    }
+
+    fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
+        match self.shared_list(list) {
+            Some(shared) => Seen::Found(ListIndex::search(shared, search)),
+            None => self.look(list).map(|objects| objects.iter().collect()),
+        }
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.shared.get(list)
     }
 
     fn budget(&self) -> Option<&Budget> {

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use super::document::ManifestDocument;
-use crate::kubernetes::{ClientFacts, Kind, ListIndex, Lookup, Search, Seen, text_at};
+use crate::kubernetes::{ClientFacts, Kind, Lookup, SharedList, text_at};
 
 /// The objects of one Kubernetes kind, grouped by namespace.
 pub(super) struct ObjectsByNamespace {
@@ -18,8 +18,7 @@ pub(super) struct ObjectsByNamespace {
 struct NamespaceObjects {
     /// The indices, among all documents of the manifest set, of this namespace's objects of one kind.
     positions: Vec<usize>,
-    objects: OnceLock<Vec<Arc<Value>>>,
-    index: OnceLock<ListIndex>,
+    objects: OnceLock<Arc<SharedList>>,
 }
 
 impl ObjectsByNamespace {
@@ -39,29 +38,15 @@ impl ObjectsByNamespace {
         }
     }
 
-    /// Returns the objects in `namespace`. `documents` must be all documents of the manifest set.
+    /// Returns the objects in `namespace`; `None` if it has none. `documents` must be those of the whole set.
     pub(super) fn get_objects_in_namespace(
         &self,
         namespace: &str,
         documents: &[ManifestDocument],
-    ) -> Seen<&[Arc<Value>]> {
-        let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
-        let objects = list.objects.get_or_init(|| self.load_objects(list, documents));
-        if objects.is_empty() { Seen::Absent } else { Seen::Found(objects) }
-    }
-
-    /// Returns the objects in `namespace` that `search` may want.
-    pub(super) fn search_namespace(
-        &self,
-        namespace: &str,
-        documents: &[ManifestDocument],
-        search: &Search,
-    ) -> Seen<Vec<&Arc<Value>>> {
-        let Some(list) = self.by_namespace.get(namespace) else { return Seen::Absent };
-        self.get_objects_in_namespace(namespace, documents).map(|objects| {
-            let index = list.index.get_or_init(|| ListIndex::new(objects.iter().map(|object| &**object)));
-            index.find(search).into_iter().filter_map(|position| objects.get(position)).collect()
-        })
+    ) -> Option<&Arc<SharedList>> {
+        let list = self.by_namespace.get(namespace)?;
+        let shared = list.objects.get_or_init(|| SharedList::new(self.load_objects(list, documents)));
+        (!shared.objects().is_empty()).then_some(shared)
     }
 
     /// Frees the lists of single namespaces. Each batch of an audit would parse a list of all namespaces again.
@@ -69,7 +54,6 @@ impl ObjectsByNamespace {
         for (namespace, list) in &mut self.by_namespace {
             if namespace != Lookup::ALL_NAMESPACES {
                 list.objects.take();
-                list.index.take();
             }
         }
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::document::ManifestDocument;
 use super::set::{ManifestSet, parent_folder_of_path};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, hash_each_label};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, SharedList, hash_each_label};
 
 /// An inventory for one document. If several objects share a name, a look-up returns the one nearest to the document's
 /// file.
@@ -114,5 +114,9 @@ impl Inventory for NearestFileInventory<'_> {
             }
             _ => self.set.search(list, search),
         }
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.set.shared_list(list).filter(|_| self.look(list).found().is_some())
     }
 }

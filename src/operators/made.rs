@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use serde_json::Value;
 
 use crate::budget::Budget;
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen};
+use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Search, Seen, SharedList};
 use crate::workload::Surroundings;
 
 /// An inventory that adds the operator's generated objects to the objects of a base inventory.
@@ -89,6 +89,10 @@ impl<B: Inventory> Inventory for ComponentInventory<B> {
             return seen;
         }
         base_part_of_list(list, seen).map(|others| self.merge_generated_into_list(list, others))
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.base.shared_list(list).filter(|_| self.find_first_generated(list).is_none())
     }
 
     fn budget(&self) -> Option<&Budget> {

@@ -9,7 +9,7 @@ use super::model::Workload;
 use super::model_cache::ModelCache;
 use super::reading::Reading;
 use crate::budget::Budget;
-use crate::kubernetes::{Inventory, Lookup, Search, Seen};
+use crate::kubernetes::{Inventory, Lookup, Search, Seen, SharedList};
 
 /// The inventory of objects around a workload, together with the cache of models.
 #[derive(Clone, Copy)]
@@ -95,6 +95,10 @@ impl Inventory for Surroundings<'_> {
 
     fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
         self.inventory.search(list, search)
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.inventory.shared_list(list)
     }
 
     fn budget(&self) -> Option<&Budget> {

@@ -21,6 +21,7 @@ use super::findings::evaluate::{Scope, evaluate_rules, new_unknown_fact_violatio
 use super::resource::{ComponentModel, Resource};
 use super::unread_config::list_overriding_maxmemory;
 use crate::engine::request::maker::find_managing_owner_kind;
+use crate::kubernetes::capacity::ComponentChanges;
 use crate::policy::Policy;
 use crate::purpose::KnownPurpose;
 use crate::rules::{Context, Door, Existing, Scene, ViolationRemark};
@@ -47,7 +48,8 @@ impl<'p> Assessor<'p, '_> {
         // Components share quotas and an operator's fields, so these checks need the fixes of all components together.
         match resource.components {
             [ComponentModel { model, expanded: None }] => {
-                self.withhold_fixes_over_namespace_capacity(&mut assessments, resource.object, model);
+                let unchanged = ComponentChanges::default();
+                self.withhold_fixes_over_namespace_capacity(&mut assessments, resource.object, model, &unchanged);
                 for assessment in &mut assessments {
                     // Other scopes keep the edits, because `plimsoll fix` may still write them into a ConfigMap.
                     if !assessment.is_directive_delivery_allowed() && self.scope.gives_findings_an_action() {

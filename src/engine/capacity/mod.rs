@@ -21,6 +21,7 @@ use super::assess::assessor::{Assessor, CapacityCheck};
 use super::assess::withhold_reason::WithholdReason;
 use super::resource::{ComponentModel, Resource};
 use crate::kubernetes::ObjectRef;
+use crate::kubernetes::capacity::ComponentChanges;
 use crate::patch;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, Rollout};
 use crate::rules::SettingGroup;
@@ -38,11 +39,12 @@ impl Assessor<'_, '_> {
         assessments: &mut [Assessment],
         object: &Value,
         workload: &Workload,
+        changes: &ComponentChanges,
     ) {
         if !assessments.iter().any(is_memory_fix_with_mutate_action) {
             return;
         }
-        let Some(namespace) = self.read_namespace_capacity(object) else { return };
+        let Some(namespace) = self.read_namespace_capacity(object, changes) else { return };
         let mut patched = object.clone();
         // A create may carry the status of an exported object, which the API server drops after the mutation.
         if self.door == Door::Admission
@@ -84,7 +86,7 @@ impl Assessor<'_, '_> {
         {
             *rollout = restored;
         }
-        let Some(namespace) = self.read_namespace_capacity(&rollout.object) else {
+        let Some(namespace) = self.read_namespace_capacity(&rollout.object, &ComponentChanges::default()) else {
             return;
         };
         let Some(restored) = rollout.with_users_original_requests().filter(|_| namespace.unseen.is_none()) else {
@@ -95,13 +97,13 @@ impl Assessor<'_, '_> {
         }
     }
 
-    fn read_namespace_capacity(&self, object: &Value) -> Option<NamespaceCapacity<'_>> {
+    fn read_namespace_capacity(&self, object: &Value, changes: &ComponentChanges) -> Option<NamespaceCapacity<'_>> {
         let stored = match self.capacity_check {
             CapacityCheck::Unchecked => return None,
             CapacityCheck::ForNewPods => None,
             CapacityCheck::ForRollout => self.prior_object(),
         };
-        NamespaceCapacity::read(&ObjectRef::of(object), stored, self.surroundings.inventory)
+        NamespaceCapacity::read_with_changes(&ObjectRef::of(object), stored, changes, self.surroundings.inventory)
     }
 }
 

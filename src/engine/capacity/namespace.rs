@@ -4,8 +4,6 @@
 //! create, and all Pods of this workload including surge Pods, each at the larger of its old and new size. If a quota
 //! can't be read, Pods may not grow beyond their running size.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -13,8 +11,8 @@ use serde_json::Value;
 use super::scoped_quota::NotBestEffortQuota;
 use crate::engine::request::related;
 use crate::kubernetes::capacity::{
-    QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods, count_extra_pods_during_rollout,
-    count_pods_on_current_template, explain_limit_range_rejection,
+    ComponentChanges, OtherQuotaUsers, QuotaMemoryBound, RequestsOrLimits, ResourceQuota, WorkloadPods,
+    count_extra_pods_during_rollout, count_pods_on_current_template, explain_limit_range_rejection,
 };
 use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Quantity, Seen, Snapshot, json};
 
@@ -37,15 +35,21 @@ pub(super) struct NamespaceCapacity<'a> {
     /// The workload under review as it is stored.
     stored: Option<&'a Value>,
     /// The other workloads of the namespace; empty if there is no quota.
-    others: Vec<&'a Value>,
-    /// A cache of the bytes that other workloads use, by quota name and resource. The check of every fix needs this
-    /// sum.
-    usage_by_others: RefCell<BTreeMap<(String, &'static str), u64>>,
+    others: OtherQuotaUsers,
 }
 
 impl<'a> NamespaceCapacity<'a> {
     /// Returns `None` if the namespace is known to have no quota that memory affects, and no LimitRange was found.
     pub(super) fn read(workload: &ObjectRef, stored: Option<&'a Value>, inventory: &'a dyn Inventory) -> Option<Self> {
+        Self::read_with_changes(workload, stored, &ComponentChanges::default(), inventory)
+    }
+
+    pub(super) fn read_with_changes(
+        workload: &ObjectRef,
+        stored: Option<&'a Value>,
+        changes: &ComponentChanges,
+        inventory: &'a dyn Inventory,
+    ) -> Option<Self> {
         let namespace = &workload.namespace;
         let list = |kind| inventory.look(&Lookup::All(kind, namespace.clone()));
         let quotas = read_memory_quotas(list(&Kind::RESOURCE_QUOTA));
@@ -68,24 +72,12 @@ impl<'a> NamespaceCapacity<'a> {
         if quotas.is_empty() && not_best_effort_quotas.is_empty() && limit_ranges.is_empty() && unseen.is_none() {
             return None;
         }
-        let mut others = Vec::new();
-        if !quotas.is_empty() {
-            let mut names = BTreeSet::from([workload.clone()]);
-            for kind in Kind::with_template().chain([&Kind::ALL_DEPLOYMENTS]) {
-                let objects = list(kind).found().unwrap_or_default().iter().map(|object| &**object);
-                others.extend(objects.filter(|object| names.insert(ObjectRef::of(object))));
-            }
-        }
-        Some(Self {
-            inventory,
-            quotas,
-            not_best_effort_quotas,
-            limit_ranges,
-            unseen,
-            stored,
-            others,
-            usage_by_others: RefCell::default(),
-        })
+        let others = if quotas.is_empty() {
+            OtherQuotaUsers::default()
+        } else {
+            OtherQuotaUsers::read(workload, changes, inventory)
+        };
+        Some(Self { inventory, quotas, not_best_effort_quotas, limit_ranges, unseen, stored, others })
     }
 
     fn pods<'o>(&'o self, object: &'o Value) -> WorkloadPods<'o> {
@@ -113,7 +105,7 @@ impl<'a> NamespaceCapacity<'a> {
         let mut is_counted = false;
         for quota in &self.quotas {
             for bound in &quota.bounds {
-                let grows = quota_bytes_per_pod(&pods, quota, bound) > quota_bytes_per_pod(&before, quota, bound);
+                let grows = quota.bytes_per_pod(&pods, bound) > quota.bytes_per_pod(&before, bound);
                 is_counted |= grows;
                 if grows && let Some(reason) = self.describe_quota_excess(with_fix, quota, bound) {
                     let (name, hard, resource) = (&quota.name, Quantity::of_bytes(bound.hard), bound.resource);
@@ -169,25 +161,19 @@ impl<'a> NamespaceCapacity<'a> {
         let running = self.stored.map(|stored| self.pods(stored));
         for quota in &self.quotas {
             for bound in &quota.bounds {
-                let bytes = quota_bytes_per_pod(&pods, quota, bound);
-                if running.iter().chain([&before]).any(|old| bytes <= quota_bytes_per_pod(old, quota, bound)) {
+                let bytes = quota.bytes_per_pod(&pods, bound);
+                if running.iter().chain([&before]).any(|old| bytes <= quota.bytes_per_pod(old, bound)) {
                     continue;
                 }
                 let taken = bytes
                     .saturating_mul(pods.pod_count)
                     .saturating_add(self.sum_quota_usage_of_other_workloads(quota, bound));
-                for other in &self.others {
-                    let others_pods = self.pods(other);
-                    let surge =
-                        count_extra_pods_during_rollout(other, others_pods.pod_count).min(others_pods.pod_count);
-                    let needed = quota_bytes_per_pod(&others_pods, quota, bound).saturating_mul(surge);
-                    if needed > bound.hard.saturating_sub(taken) {
-                        let ObjectRef { kind, name, .. } = ObjectRef::of(other);
-                        let (quota, needed) = (&quota.name, Quantity::of_bytes(needed));
-                        return Some(format!(
-                            "ResourceQuota {quota} must keep {needed} for a rollout of {kind} {name}"
-                        ));
-                    }
+                let free_bytes = bound.hard.saturating_sub(taken);
+                if let Some((ObjectRef { kind, name, .. }, needed)) =
+                    self.others.find_rollout_larger_than(free_bytes, quota, bound, self.inventory)
+                {
+                    let (quota, needed) = (&quota.name, Quantity::of_bytes(needed));
+                    return Some(format!("ResourceQuota {quota} must keep {needed} for a rollout of {kind} {name}"));
                 }
             }
         }
@@ -197,10 +183,10 @@ impl<'a> NamespaceCapacity<'a> {
     /// Lists the look-ups for the `RuntimeClasses` of all workloads, because quotas count their Pod overhead. The list
     /// is empty if there is no quota.
     pub(super) fn runtime_class_lookups(&self, object: &Value) -> Vec<Lookup> {
-        let objects =
-            self.others.iter().copied().chain(self.stored).chain([object]).filter(|_| !self.quotas.is_empty());
+        let objects = self.stored.into_iter().chain([object]).filter(|_| !self.quotas.is_empty());
         objects
             .filter_map(|object| self.pods(object).runtime_class_ref_unless_spec_has_overhead())
+            .chain(self.others.list_runtime_classes())
             .map(Lookup::Object)
             .collect()
     }
@@ -214,15 +200,9 @@ impl<'a> NamespaceCapacity<'a> {
         };
         let surge = count_extra_pods_during_rollout(object, number);
         let at_once = number.saturating_add(surge);
-        let bytes_per_pod = running
-            .map_or(0, |running| quota_bytes_per_pod(&running, quota, bound))
-            .max(quota_bytes_per_pod(&pods, quota, bound));
-        let key = (quota.name.clone(), bound.resource);
-        let others = *self
-            .usage_by_others
-            .borrow_mut()
-            .entry(key)
-            .or_insert_with(|| self.sum_quota_usage_of_other_workloads(quota, bound));
+        let bytes_per_pod =
+            running.map_or(0, |running| quota.bytes_per_pod(&running, bound)).max(quota.bytes_per_pod(&pods, bound));
+        let others = self.sum_quota_usage_of_other_workloads(quota, bound);
         if at_once.saturating_mul(bytes_per_pod).saturating_add(others) <= bound.hard {
             return None;
         }
@@ -247,14 +227,8 @@ impl<'a> NamespaceCapacity<'a> {
                 0
             }
         });
-        let mut taken = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
-        for other in &self.others {
-            let pods = self.pods(other);
-            let created = if bound.used.is_some() { count_pods_on_current_template(other) } else { 0 };
-            let waiting = pods.pod_count.saturating_sub(created);
-            taken = taken.saturating_add(quota_bytes_per_pod(&pods, quota, bound).saturating_mul(waiting));
-        }
-        taken
+        let used = bound.used.map_or(0, |used| used.saturating_sub(own_bytes));
+        used.saturating_add(self.others.sum_waiting_bytes(quota, bound, self.inventory))
     }
 }
 
@@ -309,9 +283,4 @@ fn has_higher_memory_request_or_limit(pods: &WorkloadPods, other: &WorkloadPods)
     [RequestsOrLimits::Requests, RequestsOrLimits::Limits]
         .iter()
         .any(|counted| pods.effective_memory_bytes_per_pod(*counted) > other.effective_memory_bytes_per_pod(*counted))
-}
-
-/// Returns the bytes that `quota` may count for one Pod; 0 if the quota doesn't apply to the Pod.
-fn quota_bytes_per_pod(pods: &WorkloadPods, quota: &ResourceQuota, bound: &QuotaMemoryBound) -> u64 {
-    if quota.may_apply_to(pods) { pods.effective_memory_bytes_per_pod(bound.counted) } else { 0 }
 }

@@ -13,29 +13,11 @@ use crate::engine::history::History;
 use crate::engine::resource::{
     ComponentModel, Resource, expand_components, find_component, find_components_reading_field,
 };
-use crate::kubernetes::capacity::{count_pods_on_current_template, parse_quantity_as_bytes};
-use crate::kubernetes::{Inventory, Kind, Lookup, ObjectRef, Seen};
+use crate::kubernetes::capacity::{ComponentChanges, count_pods_on_current_template, parse_quantity_as_bytes};
+use crate::kubernetes::{Kind, Lookup, ObjectRef, Search, text_at};
 use crate::operators::ResourceField;
 use crate::patch;
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, ParsedMark};
-
-/// An inventory whose list of StatefulSets also contains the components that do not exist yet.
-struct InventoryWithNewComponents<'a> {
-    inner: &'a dyn Inventory,
-    stateful_set_lookup: Option<Lookup>,
-    workloads: Vec<Arc<Value>>,
-}
-
-impl Inventory for InventoryWithNewComponents<'_> {
-    fn look(&self, lookup: &Lookup) -> Seen<&[Arc<Value>]> {
-        match self.inner.look(lookup) {
-            Seen::Found(_) | Seen::Absent if self.stateful_set_lookup.as_ref() == Some(lookup) => {
-                Seen::Found(&self.workloads)
-            }
-            seen => seen,
-        }
-    }
-}
 
 impl Assessor<'_, '_> {
     /// Withholds each fix that raises memory beyond the namespace's capacity. The fixes that precede it count as
@@ -107,20 +89,21 @@ impl Assessor<'_, '_> {
         component_objects: &[Arc<Value>],
     ) -> Option<String> {
         let (_, component) = readers.iter().find(|(index, _)| *index == assessment.component_index)?;
-        let below = self.surroundings.inventory;
-        let namespace = component.model.object.namespace.clone();
-        let list = Kind::find("apps", "StatefulSet").map(|kind| Lookup::All(kind, namespace));
-        let existing = list.as_ref().and_then(|list| below.look(list).found()).unwrap_or_default();
-        let names: BTreeSet<ObjectRef> = readers.iter().flat_map(|(_, reader)| reader.list_child_workloads()).collect();
-        let (children, others): (Vec<_>, Vec<_>) =
-            existing.iter().cloned().partition(|workload| names.contains(&ObjectRef::of(workload)));
-        let mut inventory = InventoryWithNewComponents { inner: below, stateful_set_lookup: list, workloads: others };
+        let list = Lookup::All(Kind::find("apps", "StatefulSet")?, component.model.object.namespace.clone());
+        let replaced: BTreeSet<ObjectRef> =
+            readers.iter().flat_map(|(_, reader)| reader.list_child_workloads()).collect();
+        let component_names = component_objects.iter().map(|object| text_at(object, "/metadata/name"));
+        let search = Search::stating(replaced.iter().map(|child| child.name.as_str()).chain(component_names));
+        let existing = self.surroundings.inventory.search(&list, &search).found().unwrap_or_default();
+        let children = existing.iter().filter(|workload| replaced.contains(&ObjectRef::of(workload)));
+        let updated_pods: u64 = children.map(|child| count_pods_on_current_template(child)).sum();
+        let mut changes = ComponentChanges { replaced, added: Vec::new() };
         for (index, object) in component_objects.iter().enumerate() {
             let name = ObjectRef::of(object);
             let exists = find_component(self.history.old_components, &name.name).is_some()
                 || existing.iter().any(|other| ObjectRef::of(other) == name);
             if !exists && readers.iter().all(|(reader, _)| *reader != index) {
-                inventory.workloads.push(Arc::clone(object));
+                changes.added.push(Arc::clone(object));
             }
         }
         let object = with_replicas_summed_over_components(
@@ -128,24 +111,22 @@ impl Assessor<'_, '_> {
             readers.iter().map(|(_, reader)| *reader),
         );
         let old_components = self.history.old_components;
-        let stored =
-            find_component(old_components, component.name()).and_then(ComponentModel::component).map(|old| {
-                let old_readers =
-                    readers.iter().filter_map(|(_, reader)| find_component(old_components, reader.name()));
-                let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
-                stored["status"] =
-                    json!({"updatedReplicas": children.iter().map(|child| count_pods_on_current_template(child)).sum::<u64>()});
-                stored
-            });
+        let stored = find_component(old_components, component.name()).and_then(ComponentModel::component).map(|old| {
+            let old_readers = readers.iter().filter_map(|(_, reader)| find_component(old_components, reader.name()));
+            let mut stored = with_replicas_summed_over_components(&old.object, old_readers);
+            stored["status"] = json!({"updatedReplicas": updated_pods});
+            stored
+        });
         let no_mark = ParsedMark::default();
         let stored = stored.as_ref().map(|stored| no_mark.with_object(stored));
         let history = History { stored, ..self.history };
-        let assessor = Assessor { surroundings: self.surroundings.with(&inventory), history, ..*self };
+        let assessor = Assessor { history, ..*self };
         let mut assessment = assessment.clone();
         assessor.withhold_fixes_over_namespace_capacity(
             std::slice::from_mut(&mut assessment),
             &object,
             &component.model,
+            &changes,
         );
         assessment.capacity_shortage_reason().map(str::to_owned)
     }

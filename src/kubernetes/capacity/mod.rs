@@ -9,6 +9,7 @@ mod pods;
 mod resource_quota;
 mod scope;
 mod surge;
+mod usage;
 
 pub(crate) use self::compact_nodes::{CompactNode, SharedLabels};
 pub(crate) use self::limit_range::{
@@ -26,3 +27,4 @@ pub(crate) use self::pods::{
 pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
 pub(crate) use self::scope::{QuotaScopes, ScopeError};
 pub(crate) use self::surge::{count_extra_pods_during_rollout, count_pods_on_current_template, count_updated_pods};
+pub(crate) use self::usage::{ComponentChanges, OtherQuotaUsers};

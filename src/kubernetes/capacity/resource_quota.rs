@@ -15,7 +15,7 @@ const MEMORY_RESOURCES: [(&str, RequestsOrLimits); 3] = [
 ];
 
 /// A `ResourceQuota` that bounds memory.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ResourceQuota {
     pub(crate) name: String,
     /// The scopes that select the Pods which the quota counts, or the reason why they can't be evaluated.
@@ -26,7 +26,7 @@ pub(crate) struct ResourceQuota {
 }
 
 /// The hard limit and the current usage of one memory resource in a `ResourceQuota`.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct QuotaMemoryBound {
     /// The resource's name in the quota, such as `requests.memory`.
     pub(crate) resource: &'static str,
@@ -60,6 +60,11 @@ impl ResourceQuota {
             Err(ScopeError::Unknown(_)) => true,
             Err(ScopeError::Refused(_)) => false,
         }
+    }
+
+    /// Returns the bytes that the quota may count for one Pod; 0 if the quota doesn't apply to the Pod.
+    pub(crate) fn bytes_per_pod(&self, pods: &WorkloadPods, bound: &QuotaMemoryBound) -> u64 {
+        if self.may_apply_to(pods) { pods.effective_memory_bytes_per_pod(bound.counted) } else { 0 }
     }
 
     /// Returns true if the quota certainly counts these Pods.

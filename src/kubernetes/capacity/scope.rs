@@ -9,11 +9,11 @@ use super::pods::{PodPriorityClass, WorkloadPods};
 use crate::kubernetes::{SelectorOperator, json};
 
 /// The scopes of a `ResourceQuota`. A quota without scopes counts all Pods.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct QuotaScopes(Vec<QuotaScope>);
 
 /// The reason why the scopes of a `ResourceQuota` can't be evaluated.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ScopeError {
     /// The scopes are invalid: the API server rejects a quota that has them, so it can't exist in a cluster.
     #[error("{0}: no API server takes it")]
@@ -22,7 +22,7 @@ pub(crate) enum ScopeError {
     Unknown(String),
 }
 
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 enum QuotaScope {
     Terminating,
     NotTerminating,

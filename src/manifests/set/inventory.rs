@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::{DocumentId, ManifestSet, WorkloadsByService};
 use crate::kubernetes::{
-    ClientIndex, Inventory, Kind, KindRole, Lookup, Search, Seen, WorkloadsByLabel, index_clients_by_service,
+    ClientIndex, Inventory, Kind, KindRole, ListIndex, Lookup, Search, Seen, SharedList, WorkloadsByLabel,
+    index_clients_by_service,
 };
 use crate::manifests::clients::read_as_redis_client_with_services_if_proxy;
 use crate::manifests::document::ManifestDocument;
@@ -27,12 +28,16 @@ impl Inventory for ManifestSet {
     }
 
     fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
-        let seen = self.look(list);
-        // Finding a list has grouped its kind by namespace.
-        match (&seen, list.kind().and_then(|kind| self.lists.get(kind)?.get())) {
-            (Seen::Found(_), Some(lists)) => lists.search_namespace(list.namespace(), &self.documents, search),
-            _ => seen.map(|objects| objects.iter().collect()),
+        match self.shared_list(list) {
+            Some(shared) => Seen::Found(ListIndex::search(shared, search)),
+            None => self.look(list).map(|objects| objects.iter().collect()),
         }
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        let Lookup::All(kind, namespace) = list else { return None };
+        self.look_up_list(kind, list).found()?;
+        self.list_in_namespace(kind, namespace)
     }
 }
 
@@ -65,9 +70,13 @@ impl ManifestSet {
         if self.unseen.as_ref().is_some_and(|unseen| unseen.reason_lookup_is_unknown(lookup).is_some()) {
             return self.result_for_missing_object(lookup); // An incomplete list counts as unknown.
         }
-        let Some(list) = self.lists.get(kind) else { return Seen::Absent };
-        list.get_or_init(|| self.index_kind_by_namespace(kind))
-            .get_objects_in_namespace(lookup.namespace(), &self.documents)
+        self.list_in_namespace(kind, lookup.namespace()).map_or(Seen::Absent, |list| Seen::Found(list.objects()))
+    }
+
+    /// Returns the objects of `kind` that the set has in `namespace`, even if some were not read; `None` if it has none.
+    pub(crate) fn list_in_namespace(&self, kind: &'static Kind, namespace: &str) -> Option<&Arc<SharedList>> {
+        let lists = self.lists.get(kind)?.get_or_init(|| self.index_kind_by_namespace(kind));
+        lists.get_objects_in_namespace(namespace, &self.documents)
     }
 
     /// Returns the index of the Redis clients of all Services. The index is built on first use.
