@@ -23,15 +23,19 @@ impl OtherWorkloads {
     /// Reads all workloads in the namespace of `reviewed`, except `reviewed` itself.
     pub(crate) fn read(reviewed: &ObjectRef, surroundings: Surroundings) -> Self {
         let mut others = Self { is_complete: true, ..Self::default() };
-        let mut objects = Vec::new();
+        let mut lists = Vec::new();
         for lookup in workload_lookups(&reviewed.namespace) {
             match surroundings.inventory.look(&lookup) {
-                Seen::Found(listed) => objects.extend(listed),
+                Seen::Found(listed) => lists.push(listed),
                 Seen::Absent => {}
                 Seen::Unknown(_) => others.unseen.push(lookup),
             }
         }
-        objects.retain(|object| ObjectRef::of(object) != *reviewed && !is_being_deleted(object));
+        let objects = lists
+            .into_iter()
+            .flatten()
+            .filter(|object| ObjectRef::of(object) != *reviewed && !is_being_deleted(object));
+        let objects: Vec<_> = objects.take(MAX_WORKLOADS + 1).collect();
         if objects.len() > MAX_WORKLOADS {
             return Self::default();
         }
