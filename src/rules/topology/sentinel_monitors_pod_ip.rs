@@ -103,13 +103,15 @@ impl SceneRule for SentinelMonitorsPodIp {
 
 fn is_pod_ip(scene: &Scene, host: &str) -> bool {
     let Ok(address) = host.parse::<Ipv4Addr>() else { return false };
+    if !matches!(address.octets(), [10, 244 | 42, _, _] | [10, 233, 64..=127, _]) {
+        return false;
+    }
     // Some network plugins pin a Pod's address by an annotation.
     let is_pinned = scene
         .redis_candidates_in_namespace()
         .iter()
         .any(|other| json::mentions(&other["spec"]["template"]["metadata"], host));
-    matches!(address.octets(), [10, 244 | 42, _, _] | [10, 233, 64..=127, _])
-        && !is_pinned
+    !is_pinned
         && !scene
             .list_in_own_namespace(&Kind::SERVICE)
             .unwrap_or_default()
