@@ -25,9 +25,14 @@ pub(super) async fn list_proxy_pods(reader: &ClusterReader, proxies: &[FrontProx
 }
 
 /// Returns the diagnosis of the first proxy that is down: an outage, or only degraded if another proxy works.
-pub(super) fn diagnose_proxies(proxies: &[FrontProxy], pods: &[&Value], now: Timestamp) -> Option<Diagnosis> {
+/// `find_pods` gives at least the Pods of a proxy.
+pub(super) fn diagnose_proxies<'a>(
+    proxies: &[FrontProxy],
+    find_pods: impl Fn(&FrontProxy) -> Vec<&'a Value>,
+    now: Timestamp,
+) -> Option<Diagnosis> {
     let down: Vec<Diagnosis> =
-        proxies.iter().filter_map(|proxy| diagnose_proxy_without_ready_pod(proxy, pods, now)).collect();
+        proxies.iter().filter_map(|proxy| diagnose_proxy_without_ready_pod(proxy, &find_pods(proxy), now)).collect();
     let has_other = down.len() < proxies.len();
     Some(down.into_iter().next()?.soften_to_degraded_if(has_other))
 }

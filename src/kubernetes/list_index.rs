@@ -77,6 +77,9 @@ impl ListIndex {
         for pointer in ["/spec/clusterIP", "/spec/scaleTargetRef/name", "/spec/targetRef/name"] {
             self.add_key(&Key::Text(text_at(object, pointer)));
         }
+        for owner in array_at(object, "/metadata/ownerReferences") {
+            self.add_key(&Key::OwnedBy(text_at(owner, "/name")));
+        }
         for container in array_at(object, "/spec/template/spec/containers") {
             for port in array_at(container, "/ports") {
                 self.add_key(&Key::Text(text_at(port, "/name")));
@@ -213,6 +216,12 @@ mod tests {
         let spec = json!({"selector": {"matchLabels": labels(1)}});
         let monitor = |name: &str| json!({"kind": "PodMonitor", "metadata": {"namespace": name}, "spec": spec});
         assert_eq!(ListIndex::new(&["wiki", "shop", "blog"].map(monitor)).find(&selecting(1)), [1]);
+    }
+
+    #[test]
+    fn finds_the_revisions_of_one_owner() {
+        let revision = |owner: &str| json!({"metadata": {"name": "cart", "ownerReferences": [{"name": owner}]}});
+        assert_eq!(ListIndex::new(&["cart", "wiki", "cart"].map(revision)).find(&Search::owned_by("cart")), [0, 2]);
     }
 
     #[test]

@@ -36,6 +36,8 @@ pub(super) enum Key<'a> {
     Selects(&'a str, &'a str),
     /// A beginning of the name of the one Pod that a Service selects.
     SelectsPod(&'a [u8]),
+    /// The name of an owner of the object.
+    OwnedBy(&'a str),
     /// A namespace that a monitor watches.
     Watches(&'a str),
 }
@@ -77,6 +79,11 @@ impl Search {
         let labels =
             [workload].into_iter().chain(old).filter_map(|version| json::at(version, TEMPLATE_LABELS)?.as_object());
         Some(Self::selecting(namespace, labels).or_pod_of(&name.name))
+    }
+
+    /// Wants the objects that have an owner of this name.
+    pub(crate) fn owned_by(name: &str) -> Self {
+        Self(vec![vec![Key::OwnedBy(name).id()]])
     }
 
     /// Wants the snapshots and CronJobs that may back up a claim whose name begins with `prefix`.

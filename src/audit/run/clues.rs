@@ -13,7 +13,7 @@ use crate::cluster::{ClusterReader, LatestOrPreviousContainer, ReadError};
 use crate::diagnosis::{
     CrashingContainer, Diagnosis, KnownFailureMessage, PreviousRevision, RecoveryCommand, RecoveryStep, ServingState,
 };
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, Search};
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestWorkload;
 use crate::report::{FailedProbe, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory};
@@ -288,7 +288,8 @@ impl<'a> IncidentInvestigation<'a> {
             return None;
         }
         let name = &self.workload.workload.object;
-        let saved = self.workload.manifest_set().objects_of_kind(revision_kind_for_workload(name));
+        let (kind, search) = (revision_kind_for_workload(name), Search::owned_by(&name.name));
+        let saved = self.workload.manifest_set().search_objects("apps", kind, &name.namespace, &search);
         find_previous_revision(self.revisions.iter().chain(saved), name, self.pod.unready_since)
     }
 

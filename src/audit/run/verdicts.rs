@@ -3,12 +3,11 @@
 use std::cmp::Reverse;
 
 use jiff::Timestamp;
-use serde_json::Value;
 
 use super::session::ClusterSession;
 use crate::audit::proxies::{diagnose_proxies, list_proxy_pods};
 use crate::diagnosis::{Diagnosis, FrontProxy, ServingState};
-use crate::kubernetes::ObjectRef;
+use crate::kubernetes::{ObjectRef, Search};
 use crate::manifests::ManifestWorkload;
 use crate::report::{Incident, IncidentKind, WorkloadHistory};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
@@ -25,11 +24,12 @@ pub(super) fn diagnose_proxies_of_workload(
         return None;
     }
     let listed = session.map(|session| session.runtime.block_on(list_proxy_pods(&session.reader, &proxies)));
-    let pods: Vec<&Value> = match &listed {
-        Some(listed) => listed.iter().collect(),
-        None => workload.manifest_set().objects_of_kind("Pod").collect(),
+    let (listed, dump) = (listed.as_ref(), workload.manifest_set());
+    let find_pods = |proxy: &FrontProxy| match listed {
+        Some(listed) => Vec::from_iter(listed),
+        None => dump.search_objects("", "Pod", &proxy.object.namespace, &Search::having(&proxy.pod_labels)),
     };
-    diagnose_proxies(&proxies, &pods, now)
+    diagnose_proxies(&proxies, find_pods, now)
 }
 
 /// Adds an incident to `history` if the diagnosis is serious enough to be an incident.

@@ -120,7 +120,7 @@ async fn add_proxy_failures_to_verdicts(
         let Some(verdict) = verdicts.get_mut(&query.object) else { continue };
         let pods = list_proxy_pods(reader, &query.declared_setup.proxies).await;
         if let Some(diagnosis) =
-            diagnose_proxies(&query.declared_setup.proxies, &Vec::from_iter(&pods), Timestamp::now())
+            diagnose_proxies(&query.declared_setup.proxies, |_| Vec::from_iter(&pods), Timestamp::now())
         {
             verdict.replace_diagnosis_if_worse(&diagnosis);
         }

@@ -73,8 +73,15 @@ impl ManifestSet {
         self.list_in_namespace(kind, lookup.namespace()).map_or(Seen::Absent, |list| Seen::Found(list.objects()))
     }
 
-    /// Returns the objects of `kind` that the set has in `namespace`, even if some were not read; `None` if it has none.
-    pub(crate) fn list_in_namespace(&self, kind: &'static Kind, namespace: &str) -> Option<&Arc<SharedList>> {
+    /// Returns at least those objects of a kind in `namespace` that `search` wants, even if others were not read.
+    pub(crate) fn search_objects(&self, group: &str, kind: &str, namespace: &str, search: &Search) -> Vec<&Value> {
+        let Some(list) = Kind::find(group, kind).and_then(|kind| self.list_in_namespace(kind, namespace)) else {
+            return Vec::new();
+        };
+        ListIndex::search(list, search).into_iter().map(|object| &**object).collect()
+    }
+
+    fn list_in_namespace(&self, kind: &'static Kind, namespace: &str) -> Option<&Arc<SharedList>> {
         let lists = self.lists.get(kind)?.get_or_init(|| self.index_kind_by_namespace(kind));
         lists.get_objects_in_namespace(namespace, &self.documents)
     }
