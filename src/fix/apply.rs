@@ -31,15 +31,16 @@ pub(super) fn apply_chosen_alternative(round: &mut FixRound, selected: &PendingF
     if selected.chosen.trust <= FixTrust::Unsafe {
         return Some(vec![apply_fix_like_webhook(round, selected)?]);
     }
-    let previous_drafts = round.drafts.clone();
-    let documents = apply_suggestion_to_drafts(round, selected);
-    let drafts = std::mem::replace(&mut round.drafts, previous_drafts);
-    let mut edited = Vec::new();
-    for document in documents? {
-        let object = Arc::clone(drafts.get(&document).or(round.current_object(document))?);
-        edited.push(ObjectAfterFix { document, object, description: None });
+    let mut replaced = Vec::new();
+    let edited = apply_suggestion_to_drafts(round, selected, &mut replaced);
+    // The caller decides whether the edits count.
+    for (document, draft) in replaced.into_iter().rev() {
+        match draft {
+            Some(draft) => round.drafts.insert(document, draft),
+            None => round.drafts.remove(&document),
+        };
     }
-    Some(edited)
+    edited
 }
 
 /// Applies a fix exactly as the webhook would, so that deploying the fixed file does not change a server that the
@@ -63,13 +64,16 @@ fn apply_fix_like_webhook(round: &FixRound, selected: &PendingFileFix) -> Option
     })
 }
 
-fn apply_suggestion_to_drafts(round: &mut FixRound, selected: &PendingFileFix) -> Option<Vec<DocumentId>> {
+/// Returns the edited objects. `replaced` collects what the drafts held before each edit, also if a later one fails.
+fn apply_suggestion_to_drafts(
+    round: &mut FixRound,
+    selected: &PendingFileFix,
+    replaced: &mut Vec<(DocumentId, Option<Arc<Value>>)>,
+) -> Option<Vec<ObjectAfterFix>> {
     let mut documents = Vec::new();
     if !selected.chosen.fields.is_empty() {
-        round.drafts.insert(
-            selected.owner,
-            Arc::new(selected.chosen.apply_to_operator_resource(round.current_object(selected.owner)?)?),
-        );
+        let object = Arc::new(selected.chosen.apply_to_operator_resource(round.current_object(selected.owner)?)?);
+        replaced.push((selected.owner, round.drafts.insert(selected.owner, object)));
     }
     for edit in &selected.chosen.edits {
         let ObjectAfterFix { document, object, .. } = match edit {
@@ -92,10 +96,18 @@ fn apply_suggestion_to_drafts(round: &mut FixRound, selected: &PendingFileFix) -
                 edited
             }
         };
-        round.drafts.insert(document, object);
+        replaced.push((document, round.drafts.insert(document, object)));
         if !documents.contains(&document) {
             documents.push(document);
         }
     }
-    Some(if documents.is_empty() { vec![selected.owner] } else { documents })
+    if documents.is_empty() {
+        documents.push(selected.owner);
+    }
+    let mut edited = Vec::new();
+    for document in documents {
+        let object = Arc::clone(round.current_object(document)?);
+        edited.push(ObjectAfterFix { document, object, description: None });
+    }
+    Some(edited)
 }

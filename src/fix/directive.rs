@@ -195,8 +195,8 @@ impl DirectiveWriter<'_> {
                 (Fact::Unset, Fact::Unset) => true,
                 (Fact::Set(old), Fact::Set(new)) if old == new => true,
                 (_, Fact::Set(new)) => {
-                    let own_alternatives =
-                        self.round.pending_fixes.iter().filter(|selected| std::ptr::eq(selected.workload, workload));
+                    let named = self.round.pending_fixes_of(workload.name()).iter();
+                    let own_alternatives = named.filter(|selected| std::ptr::eq(selected.workload, workload));
                     own_alternatives.flat_map(|selected| &selected.chosen.edits).any(|edit| {
                         matches!(edit, Edit::Directive { container, name: asked, value, .. }
     if *container == server.name && asked == name && are_directive_values_equivalent(value, &new))

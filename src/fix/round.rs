@@ -44,7 +44,8 @@ pub(super) struct ObjectAfterFix {
 pub(super) struct FixRound<'a> {
     pub(super) set: &'a ManifestSet,
     pub(super) policies: &'a Policies,
-    pub(super) pending_fixes: &'a [PendingFileFix<'a>],
+    /// The fixes of this round, by the name of their workload.
+    pending_fixes: BTreeMap<&'a ObjectRef, Vec<&'a PendingFileFix<'a>>>,
     /// The workloads that refer to each ConfigMap.
     config_map_readers: BTreeMap<DocumentId, Vec<&'a ManifestWorkload<'a>>>,
     /// The objects that this round has changed.
@@ -66,7 +67,16 @@ impl<'a> FixRound<'a> {
                 readers.entry(document).or_default().push(workload);
             }
         }
-        Self { set, policies, pending_fixes, config_map_readers: readers, drafts: BTreeMap::new() }
+        let mut by_name: BTreeMap<&ObjectRef, Vec<&PendingFileFix>> = BTreeMap::new();
+        for pending in pending_fixes {
+            by_name.entry(pending.workload.name()).or_default().push(pending);
+        }
+        Self { set, policies, pending_fixes: by_name, config_map_readers: readers, drafts: BTreeMap::new() }
+    }
+
+    /// Lists this round's fixes of all workloads that have this name.
+    pub(super) fn pending_fixes_of(&self, workload: &ObjectRef) -> &[&'a PendingFileFix<'a>] {
+        self.pending_fixes.get(workload).map_or(&[], Vec::as_slice)
     }
 
     /// Returns an object as this round has changed it so far.
