@@ -1,32 +1,37 @@
 //! Combines the edits of Helm releases with the edits of manifests. A file may contain both, in different documents.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::cause::FileRefusal;
 use super::file::EditedFile;
 use super::finding_id::FindingId;
+use super::left::UnfixedFinding;
 use super::run::FixRunOutcome;
 use crate::yaml::{self, split_documents};
 
 impl FixRunOutcome {
     /// Adds the outcome of [`fix_releases`](super::helm::fix_releases).
     pub(crate) fn merge_helm_outcome(mut self, releases: Self) -> Self {
+        let unrecommended = BTreeSet::from_iter(releases.unrecommended_fixes);
         self.manual_fixes.retain(|fix| {
-            !releases
-                .unrecommended_fixes
-                .contains(&(Arc::clone(&fix.file), FindingId::from_finding(&fix.fixable.finding)))
+            !unrecommended.contains(&(Arc::clone(&fix.file), FindingId::from_finding(&fix.fixable.finding)))
         });
-        self.unfixed.retain(|unfixed| !releases.unfixed.iter().any(|in_release| in_release.is_same_finding(unfixed)));
+        let in_releases: BTreeSet<_> = releases.unfixed.iter().map(UnfixedFinding::key).collect();
+        self.unfixed.retain(|unfixed| !in_releases.contains(&unfixed.key()));
         self.unfixed.extend(releases.unfixed);
         self.unwritten.extend(releases.unwritten);
         self.added_memory = self.added_memory.saturating_add(releases.added_memory);
         let mut unmerged = Vec::new();
+        let mut positions: BTreeMap<Option<PathBuf>, usize> = BTreeMap::new();
+        for (position, file) in self.files.iter().enumerate() {
+            positions.entry(fs::canonicalize(&*file.name).ok()).or_insert(position);
+        }
         for file in releases.files {
-            let canonical_path = fs::canonicalize(&*file.name).ok();
-            let Some(same_file) =
-                self.files.iter_mut().find(|other| fs::canonicalize(&*other.name).ok() == canonical_path)
-            else {
+            let position = *positions.entry(fs::canonicalize(&*file.name).ok()).or_insert(self.files.len());
+            let Some(same_file) = self.files.get_mut(position) else {
                 self.files.push(file);
                 continue;
             };

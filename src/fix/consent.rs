@@ -1,6 +1,6 @@
 //! Accepts the risk of an edit that the user has released for a named server, so that it passes `check --before`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -35,8 +35,9 @@ impl PlannedFixes {
         let original = self.copy_manifests_without_fixes(set);
         let mut values: BTreeMap<DocumentId, String> = BTreeMap::new();
         let random = RandomFieldDetector::default();
+        let fixed: BTreeSet<DocumentId> = self.applied.values().map(|applied| applied.owner).collect();
         for verdict in judge_changed_workloads([&original, set], &random, policies, |_| Vec::new()) {
-            let is_fixed = self.applied.values().any(|applied| applied.owner == verdict.owner);
+            let is_fixed = fixed.contains(&verdict.owner);
             let (true, Some(value), Some(document)) =
                 (is_fixed, verdict.accepting_annotation, set.document(verdict.owner))
             else {
@@ -53,8 +54,9 @@ impl PlannedFixes {
             }
             values.insert(verdict.owner, value);
         }
-        for (owner, value) in values {
-            if let Some(applied) = self.applied.values_mut().find(|applied| applied.owner == owner) {
+        for applied in self.applied.values_mut() {
+            // Only the first fix of a workload gets the note.
+            if let Some(value) = values.remove(&applied.owner) {
                 applied.add_note(format!(
                     "the annotation `{IGNORE}: {value}` lets this pass `check --before`. Remove it after the deploy, or it \
                      accepts later changes too"

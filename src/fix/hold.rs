@@ -136,8 +136,8 @@ impl PlannedFixes {
         // An object that a fix creates is not in the manifest set yet, so the finding that it resolves is still
         // reported.
         let creating = self.applied.values().filter(|applied| applied.creates_objects());
-        let resolved: Vec<Danger> =
-            creating.map(|applied| Danger::NewFinding(FindingId::from_finding(&applied.fixable.finding))).collect();
+        let resolved: BTreeSet<FindingId> =
+            creating.map(|applied| FindingId::from_finding(&applied.fixable.finding)).collect();
         let mut restarting = BTreeMap::new();
         let mut workloads: BTreeMap<Option<DocumentId>, Vec<ManifestWorkload>> = BTreeMap::new();
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
@@ -145,7 +145,7 @@ impl PlannedFixes {
         }
         let changes = ChangesByDocument::new(&self.changes);
         for verdict in &mut verdicts {
-            verdict.dangers.retain(|danger| !resolved.contains(danger));
+            verdict.dangers.retain(|danger| !matches!(danger, Danger::NewFinding(id) if resolved.contains(id)));
         }
         flag_sentinels_restarting_with_servers(&mut verdicts);
         for verdict in &mut verdicts {

@@ -162,8 +162,9 @@ impl UnfixedFinding {
         }
     }
 
-    pub(super) fn is_same_finding(&self, other: &Self) -> bool {
-        (&self.server, &self.rule) == (&other.server, &other.rule)
+    /// Returns what identifies the finding in another plan.
+    pub(super) fn key(&self) -> (DeployedServer, String) {
+        (self.server.clone(), self.rule.clone())
     }
 
     pub(super) fn is_held_back(&self) -> bool {

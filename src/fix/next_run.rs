@@ -69,7 +69,7 @@ impl PlannedFixes {
         for UnfixedFinding { server, rule, .. } in &withheld {
             after_steps.workloads.insert(format_workload_argument(&server.workload));
             after_steps.precautions_done.insert((server.workload.clone(), rule.clone()));
-            if !selection.rules.is_empty() {
+            if !selection.rules.is_empty() && !after_steps.rules.contains(rule) {
                 after_steps.rules.push(rule.clone());
             }
         }
@@ -163,9 +163,10 @@ impl PlannedFixes {
         refuse_stand_ins(&mut runs, &next, policies);
         // A suggestion in a chart's values, such as the CPU request that follows a limit, can't be applied without
         // rendering the chart again. So only its rule is added.
-        for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values) {
-            let is_new = !self.unfixed.iter().any(|unfixed| unfixed.is_in_values && unfixed.is_same_finding(later));
-            if is_new && let Some(planned) = runs.get_mut(&later.server) {
+        let known: BTreeSet<_> =
+            self.unfixed.iter().filter(|left| left.is_in_values).map(UnfixedFinding::key).collect();
+        for later in plan.unfixed.iter().filter(|unfixed| unfixed.is_in_values && !known.contains(&unfixed.key())) {
+            if let Some(planned) = runs.get_mut(&later.server) {
                 planned.run.writes_advice = true;
                 planned.run.rules.insert(later.rule.clone());
             }

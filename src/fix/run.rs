@@ -95,16 +95,16 @@ impl FixRunOutcome {
         let sized = self.next_runs.0.iter().filter(|(_, run)| run.memory.is_some());
         let sized: BTreeSet<&ObjectRef> = sized.map(|(server, _)| &server.workload).collect();
         self.waiting.retain(|server| server.blocker.is_some() || !sized.contains(&server.workload));
+        let mut limited = BTreeSet::new();
         for applied in &self.applied {
             let finding = &applied.fixable.finding;
             if is_missing_limit(finding) {
-                self.waiting.retain(|server| {
-                    server.workload != finding.workload
-                        || server.server != finding.subject
-                        || server.file != applied.file
-                });
+                limited.insert((finding.workload.clone(), finding.subject.clone(), Arc::clone(&applied.file)));
             }
         }
+        self.waiting.retain(|server| {
+            !limited.contains(&(server.workload.clone(), server.server.clone(), Arc::clone(&server.file)))
+        });
     }
 
     pub(crate) fn list_fingerprints_of_manual_fixes(&self) -> Vec<String> {

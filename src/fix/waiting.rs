@@ -1,5 +1,6 @@
 //! Finds the servers that can't be fixed until the user chooses their memory limit.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::selection::FixSelection;
@@ -13,7 +14,7 @@ use crate::rules::{self, Applicability, Finding, Fix, GivenMemory, Stage};
 const TRIAL_LIMIT_BYTES: u64 = 1 << 30;
 
 /// A server whose fixes wait until the user chooses a memory limit.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ServerAwaitingLimit {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
@@ -32,7 +33,7 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
     selection: &FixSelection,
 ) -> Vec<ServerAwaitingLimit> {
     let with_size = policies.with_given_memory(GivenMemory::FirstLimit(TRIAL_LIMIT_BYTES));
-    let mut waiting = Vec::new();
+    let (mut waiting, mut listed) = (Vec::new(), BTreeSet::new());
     for set in sets {
         for workload in set.redis_workloads_with_image_aliases(Some(policies)) {
             if workload.workload.servers().all(|server| server.memory.most_bytes().is_some())
@@ -62,7 +63,7 @@ pub(crate) fn find_servers_awaiting_memory_limit<'a>(
                     blocker: if is_stuck { limit.fix.as_ref().map(describe_why_limit_cannot_be_set) } else { None },
                     ignores_memory_option: is_stuck && selection.memory.is_some(),
                 };
-                if !server.rules.is_empty() && !waiting.contains(&server) {
+                if !server.rules.is_empty() && listed.insert(server.clone()) {
                     waiting.push(server);
                 }
             }
