@@ -129,21 +129,30 @@ pub(super) fn judge_changed_workloads(
 /// Adds a danger to each Sentinel workload that restarts together with its servers. Workloads that already have a
 /// danger are ignored, because their changes are about to be planned again.
 pub(super) fn flag_sentinels_restarting_with_servers(verdicts: &mut [EditVerdict]) {
-    let mut restarted = Vec::new();
+    let mut restarted: Vec<(usize, &Workload)> = Vec::new();
     for (index, verdict) in verdicts.iter().enumerate().filter(|(_, verdict)| verdict.dangers.is_empty()) {
         restarted.extend(verdict.restarted.as_deref().map(|workload| (index, workload)));
     }
+    let mut watched: BTreeMap<&ObjectRef, Vec<(usize, &Workload)>> = BTreeMap::new();
+    for &(index, servers) in &restarted {
+        if let Some(sentinels) = &servers.watched_by {
+            watched.entry(sentinels).or_default().push((index, servers));
+        }
+    }
     let mut joint_restarts = Vec::new();
-    for (index, sentinels) in restarted.iter().filter(|(_, workload)| workload.sentinels.is_some()) {
-        let monitored = restarted.iter().filter(|(other, servers)| {
+    for (index, sentinels) in &restarted {
+        if sentinels.sentinels.is_none() || sentinels.servers().next().is_some() {
+            continue;
+        }
+        // Name the servers that these Sentinels are known to watch, if there are any.
+        let known_first = watched.get(&sentinels.object).into_iter().flatten();
+        let named = known_first.chain(&restarted).find(|(other, servers)| {
             // The servers of an operator have only the Sentinels that it gives them.
             let is_of_operator =
                 verdicts.get(*other).is_some_and(|verdict| verdict.server.workload != verdict.workload);
             let has_others = servers.watched_by.as_ref().is_some_and(|known| *known != sentinels.object);
             may_sentinels_monitor(sentinels, servers) && !(is_of_operator && has_others)
         });
-        // Name the servers that these Sentinels are known to watch, if there are any.
-        let named = monitored.min_by_key(|(_, servers)| servers.watched_by.as_ref() != Some(&sentinels.object));
         if let Some((_, servers)) = named {
             joint_restarts.push((*index, Danger::RestartsWithServers(servers.object.clone())));
         }
