@@ -7,7 +7,7 @@ use std::path::Path;
 use anstyle::{AnsiColor, Style};
 use serde_json::Value;
 use similar::udiff::UnifiedHunkHeader;
-use similar::{Algorithm, ChangeTag, DiffOp, capture_diff_slices, group_diff_ops};
+use similar::{Algorithm, ChangeTag, DiffOp, capture_diff, group_diff_ops};
 
 use super::file::{EditedFile, split_concatenated_json_values};
 use crate::kubernetes::{list_differing_fields, to_printable_line};
@@ -24,6 +24,8 @@ const YAML_EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
 /// Lines of context around a change.
 const CONTEXT: usize = 3;
+/// A long file is compared in pieces of so many documents, since a comparison costs the square of its changes.
+const DOCUMENTS_AT_ONCE: usize = 50;
 
 /// A function that redacts a document.
 type Hide<'a> = &'a dyn Fn(&Value) -> Value;
@@ -74,9 +76,31 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known:
 
 /// Compares two texts. A line that starts with `::` counts as changed, because a CI runner would obey it as context.
 fn compare_lines(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+    let (old_markers, new_markers) = (list_document_markers(old), list_document_markers(new));
+    let mut ends = Vec::new();
+    // After an added document, the markers no longer pair up.
+    if old_markers.len() == new_markers.len() {
+        ends.extend(old_markers.into_iter().zip(new_markers).step_by(DOCUMENTS_AT_ONCE).skip(1));
+    }
+    ends.push((old.len(), new.len()));
     let old: Vec<_> = old.iter().map(|line| (*line, false)).collect();
     let new: Vec<_> = new.iter().map(|line| (*line, line.trim_start().starts_with("::"))).collect();
-    capture_diff_slices(Algorithm::Myers, &old, &new)
+    let mut operations: Vec<DiffOp> = Vec::new();
+    let (mut old_start, mut new_start) = (0, 0);
+    for (old_end, new_end) in ends {
+        for operation in capture_diff(Algorithm::Myers, &old, old_start..old_end, &new, new_start..new_end) {
+            match (operations.last_mut(), operation) {
+                (Some(DiffOp::Equal { len, .. }), DiffOp::Equal { len: more, .. }) => *len += more,
+                _ => operations.push(operation),
+            }
+        }
+        (old_start, new_start) = (old_end, new_end);
+    }
+    operations
+}
+
+fn list_document_markers(lines: &[&str]) -> Vec<usize> {
+    (0..lines.len()).filter(|index| lines[*index].trim_end() == "---").collect()
 }
 
 /// Splits a hunk so that its context omits the old lines for which `should_omit_line` is true. The first line after a
@@ -247,4 +271,24 @@ fn redact_kustomize_patch(patch: &Value, targets_secret: bool) -> Value {
 fn redact_password_in_comment(line: &str) -> String {
     let Some((code, comment)) = line.split_once('#') else { return line.to_owned() };
     format!("{code}#{}", redact_passwords_in_text(comment))
+}
+
+#[cfg(test)]
+mod tests {
+    use similar::capture_diff_slices;
+
+    use super::*;
+
+    #[test]
+    fn a_file_that_is_compared_in_pieces_gets_the_same_diff() {
+        let (mut old, mut new) = (String::new(), String::new());
+        for number in 0..3 * DOCUMENTS_AT_ONCE {
+            let document = format!("---\nname: cache-{number}\n");
+            let added = if number % 7 == 0 { "limit: 1Gi\n" } else { "" };
+            old.push_str(&document);
+            new.extend([document.as_str(), added]);
+        }
+        let (old, new): (Vec<&str>, Vec<&str>) = (old.lines().collect(), new.lines().collect());
+        assert_eq!(compare_lines(&old, &new), capture_diff_slices(Algorithm::Myers, &old, &new));
+    }
 }
