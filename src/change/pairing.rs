@@ -99,22 +99,32 @@ impl<'a> UnpairedWorkloads<'a> {
         pairs: &mut Vec<WorkloadPair<'a>>,
         may_pair: fn(&DeployedWorkload, &DeployedWorkload) -> bool,
     ) {
-        let mut by_name: BTreeMap<&str, Self> = BTreeMap::new();
+        for mut named in self.take_groups(|workload| workload.workload.object.name.as_str()) {
+            // Same-named workloads of one file are paired in file order, unless their number has changed.
+            let has_count_changed = named.old.len() != named.new.len();
+            // A workload without a namespace may pair with one of any namespace.
+            let is_open = named.old.iter().chain(&named.new).any(|one| one.workload.name().namespace.is_empty());
+            for mut group in named.take_groups(|workload| if is_open { "" } else { workload.name().namespace.as_str() })
+            {
+                group.extract_highest_ranked_pairs(pairs, |old, new| {
+                    if may_pair(old, new) { score_same_name_pair(old, new, has_count_changed) } else { None }
+                });
+                self.old.append(&mut group.old);
+                self.new.append(&mut group.new);
+            }
+        }
+    }
+
+    /// Moves all workloads into groups with the same `key`.
+    fn take_groups(&mut self, key: impl Fn(&'a ManifestWorkload<'a>) -> &'a str) -> Vec<Self> {
+        let mut groups: BTreeMap<&str, Self> = BTreeMap::new();
         for old_deployed in self.old.drain(..) {
-            by_name.entry(&old_deployed.workload.workload.object.name).or_default().old.push(old_deployed);
+            groups.entry(key(old_deployed.workload)).or_default().old.push(old_deployed);
         }
         for new_deployed in self.new.drain(..) {
-            by_name.entry(&new_deployed.workload.workload.object.name).or_default().new.push(new_deployed);
+            groups.entry(key(new_deployed.workload)).or_default().new.push(new_deployed);
         }
-        for mut group in by_name.into_values() {
-            // Same-named workloads of one file are paired in file order, unless their number has changed.
-            let has_count_changed = group.old.len() != group.new.len();
-            group.extract_highest_ranked_pairs(pairs, |old, new| {
-                if may_pair(old, new) { score_same_name_pair(old, new, has_count_changed) } else { None }
-            });
-            self.old.append(&mut group.old);
-            self.new.append(&mut group.new);
-        }
+        groups.into_values().collect()
     }
 
     /// Drops the workloads from files that only the other state deploys. The file search finds such workloads although
@@ -125,6 +135,9 @@ impl<'a> UnpairedWorkloads<'a> {
         old: &ProjectState,
         new: &ProjectState<'a>,
     ) {
+        if old.owners.list_all().is_empty() && new.owners.list_all().is_empty() {
+            return;
+        }
         for old_deployed in &mut self.old {
             if self.new.iter().any(|new_deployed| old_deployed.is_same_source_with_fewer_deployers(new_deployed, old)) {
                 // If none of the workload's deployers remains, they may have moved to another repository.
