@@ -129,14 +129,16 @@ impl NamespaceMemoryImpact {
         workloads: &[WorkloadUnderBothPolicies],
         manifests: &ManifestSet,
     ) -> Vec<Self> {
+        let mut by_namespace: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+        for quota in manifests.objects_of_kind("ResourceQuota") {
+            by_namespace.entry(text_at(quota, "/metadata/namespace")).or_default().push(quota);
+        }
         let mut namespaces = Vec::new();
         for (namespace, pods) in group_pods_by_namespace_that_has_redis(workloads, manifests) {
             let added = pods.requests_added_by_new_policy(&QuotaScopes::default());
             let mut quotas = Vec::new();
-            for quota in manifests.objects_of_kind("ResourceQuota") {
-                if text_at(quota, "/metadata/namespace") == namespace {
-                    quotas.extend(MemoryQuota::from_resource_quota(quota, &pods, manifests));
-                }
+            for quota in by_namespace.get(namespace.as_str()).into_iter().flatten() {
+                quotas.extend(MemoryQuota::from_resource_quota(quota, &pods, manifests));
             }
             if added != RequestedMemory::default() || !quotas.is_empty() {
                 namespaces.push(Self { namespace, added, quotas });
