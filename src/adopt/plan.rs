@@ -104,7 +104,7 @@ impl AdoptionPlan {
         });
         let mut entries = Vec::with_capacity(workloads.len());
         for (manifest, subject) in workloads.iter().zip(subjects) {
-            let query = WorkloadQuery::new(&manifest.workload, manifest.object(), manifest.inventory());
+            let query = WorkloadQuery::without_diagnosis(&manifest.workload, manifest.object(), manifest.inventory());
             let query = query
                 .with_owning_operator_resource(manifest.name(), manifest.is_plain_or_first_component())
                 .without_sentinels_and_reading_only_directives(&[MAXMEMORY, "save", "dir"]);

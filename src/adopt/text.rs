@@ -55,6 +55,7 @@ impl AdoptionPlan {
             write_table(page, &entries)?;
         }
         let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut listed = BTreeSet::new();
         for entry in &entries {
             let entry_notes = if self.is_undo {
                 Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command.for_same_workloads()))
@@ -62,9 +63,9 @@ impl AdoptionPlan {
                 list_cautions(entry)
             };
             for note in entry_notes {
-                let (names, name) = (notes.entry(note).or_default(), ObjectRef::of(&entry.subject.stored).to_string());
-                if !names.contains(&name) {
-                    names.push(name);
+                let name = ObjectRef::of(&entry.subject.stored).to_string();
+                if listed.insert((note.clone(), name.clone())) {
+                    notes.entry(note).or_default().push(name);
                 }
             }
         }

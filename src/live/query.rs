@@ -86,14 +86,26 @@ impl WorkloadQuery {
     pub(crate) fn new(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
         let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
         let scene = Scene::new(&context, workload, object, inventory);
+        Self::with_setup(&scene, inventory, DeclaredSetup::from_scene(&scene, inventory))
+    }
+
+    /// Prepares a query whose answers are not diagnosed. That spares the search for Services and proxies.
+    pub(crate) fn without_diagnosis(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
+        let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
+        let scene = Scene::new(&context, workload, object, inventory);
+        Self::with_setup(&scene, inventory, DeclaredSetup::from_workload_without_related_objects(workload))
+    }
+
+    fn with_setup(scene: &Scene, inventory: &dyn Inventory, setup: DeclaredSetup) -> Self {
+        let (workload, object) = (scene.workload(), scene.object());
         Self {
             object: workload.object.clone(),
-            declared_setup: Arc::new(DeclaredSetup::from_scene(&scene, inventory)),
+            declared_setup: Arc::new(setup),
             uid: String::new(),
             is_first_component: true,
             rollout: find_argo_rollout_of_deployment_scaled_to_zero(object, inventory).map(ObjectRef::of),
             expects_pods: workload.replicas.value() != Some(&0),
-            containers: workload.redis_containers().map(|container| ContainerQuery::new(&scene, container)).collect(),
+            containers: workload.redis_containers().map(|container| ContainerQuery::new(scene, container)).collect(),
             addresses: Vec::new(),
         }
     }
