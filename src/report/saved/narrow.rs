@@ -170,7 +170,14 @@ fn retain_selected_audit_entries(
     audit.risks.retain(|risk| should_keep(&risk.workload));
     audit.incidents.retain(|incident| should_keep(&incident.workload));
     audit.running_servers.retain(|server| should_keep(&server.workload));
-    audit.verdicts.retain(|verdict| workloads.iter().any(|workload| workload.is_deployed_as(&verdict.workload)));
+    let mut by_name: HashMap<(&str, &str), Vec<&SavedWorkload>> = HashMap::new();
+    for workload in workloads {
+        by_name.entry(workload.deployed_name()).or_default().push(workload);
+    }
+    audit.verdicts.retain(|verdict| {
+        let named = by_name.get(&(verdict.workload.namespace.as_str(), verdict.workload.name.as_str()));
+        named.is_some_and(|named| named.iter().any(|workload| workload.is_deployed_as(&verdict.workload)))
+    });
     // A next step that also covers removed workloads is dropped, since its command would act on them too.
     audit.next_steps.retain(|step| step.workloads.iter().all(should_keep));
 }

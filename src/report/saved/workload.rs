@@ -70,6 +70,11 @@ impl SavedWorkload {
         }
     }
 
+    /// Returns the namespace and the name of each object that [`Self::is_deployed_as`] accepts.
+    pub(in crate::report) fn deployed_name(&self) -> (&str, &str) {
+        (&self.object.namespace, self.component_name().unwrap_or(&self.object.name))
+    }
+
     pub(in crate::report) fn display_name(&self) -> String {
         format_workload_title(&self.object, self.component_name())
     }

@@ -1,9 +1,11 @@
 //! The risk and the concerns of each workload of a saved report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
 use super::audited::{AuditIndex, WorkloadAuditResults};
 use super::concern::{Concern, ConcernTotals, WorkloadSymptoms};
+use crate::diagnosis::ServerSetVerdict;
+use crate::kubernetes::ObjectRef;
 use crate::purpose::KnownPurpose;
 use crate::report::saved::{Headroom, OutgrowsMemory, SavedFinding, SavedReport, SavedWorkload};
 use crate::report::tally::{FindingCounter, FindingsWithSameCause};
@@ -25,11 +27,22 @@ pub(in crate::report) struct WorkloadSummary<'a> {
     pub(in crate::report) headroom: Option<Headroom>,
     pub(in crate::report) purpose: Option<KnownPurpose>,
     pub(in crate::report) concerns: BTreeSet<Concern>,
+    /// The rules that denied the workload's creation in an audit's simulation.
+    pub(in crate::report) refusing_rules: BTreeSet<&'a str>,
 }
 
 /// Summarises each workload, in the order of the report.
 pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<WorkloadSummary<'_>> {
     let audit = AuditIndex::new(report);
+    let mut verdicts: HashMap<(&str, &str), Vec<&ServerSetVerdict>> = HashMap::new();
+    for verdict in report.sections.audit.iter().flat_map(|audit| &audit.verdicts) {
+        let name = (verdict.workload.namespace.as_str(), verdict.workload.name.as_str());
+        verdicts.entry(name).or_default().push(verdict);
+    }
+    let mut refusals: HashMap<&ObjectRef, BTreeSet<&str>> = HashMap::new();
+    for refusal in report.sections.refusals.iter().flatten() {
+        refusals.entry(&refusal.workload).or_default().extend(refusal.rules.iter().map(String::as_str));
+    }
     let mut summaries = Vec::with_capacity(report.workloads.len());
     let tally = FindingCounter::new(report);
     for (workload, numbered) in report.group_findings_by_workload().workloads {
@@ -47,8 +60,10 @@ pub(in crate::report) fn summarise_workloads(report: &SavedReport) -> Vec<Worklo
             headroom,
             purpose: workload.purpose.clone(),
             concerns: BTreeSet::new(),
+            refusing_rules: refusals.get(&workload.object).cloned().unwrap_or_default(),
         };
-        summary.concerns = summary.find_concerns();
+        let mut named = verdicts.get(&workload.deployed_name()).into_iter().flatten().copied();
+        summary.concerns = summary.find_concerns(named.find(|verdict| workload.is_deployed_as(&verdict.workload)));
         summaries.push(summary);
     }
     summaries
@@ -118,9 +133,7 @@ impl<'a> WorkloadSummary<'a> {
         if object.namespace.is_empty() { name.to_owned() } else { format!("{}/{name}", object.namespace) }
     }
 
-    fn find_concerns(&self) -> BTreeSet<Concern> {
-        let mut verdicts = self.report.sections.audit.iter().flat_map(|audit| &audit.verdicts);
-        let verdict = verdicts.find(|verdict| self.workload.is_deployed_as(&verdict.workload));
+    fn find_concerns(&self, verdict: Option<&ServerSetVerdict>) -> BTreeSet<Concern> {
         let is_down = |audited: &WorkloadAuditResults| {
             is_outage(audited.incidents.iter().copied(), verdict, self.workload.replicas)
         };

@@ -10,7 +10,7 @@ use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
 use crate::report::page::{BOLD, DIM, Page, format_count_with_noun};
-use crate::report::saved::{BySeverity, SavedFinding, SavedReport, describe_unreadable_redis_inputs, format_time};
+use crate::report::saved::{BySeverity, SavedFinding, describe_unreadable_redis_inputs, format_time};
 use crate::report::summary::{
     WorkloadSummary, choose_most_useful_tasks, count_workloads_by_concern, list_undercount_warnings,
     summarise_workloads,
@@ -100,7 +100,7 @@ pub(super) fn write_workload_problems_and_tasks(page: &mut Page<'_>, summaries: 
                 .others
                 .iter()
                 .chain([&cause_group.lead])
-                .any(|finding| would_block_workload_creation(report, finding));
+                .any(|finding| would_block_workload_creation(workload_summary, finding));
             if cause_group.lead.severity < Severity::Medium && !is_refusing && !cause_group.lead.is_denied() {
                 minor += 1;
             } else {
@@ -128,9 +128,11 @@ pub(super) fn write_workload_problems_and_tasks(page: &mut Page<'_>, summaries: 
 
 /// Returns true if the webhook would refuse to create the workload because of `finding`. For an audit, the simulated
 /// creation decides.
-fn would_block_workload_creation(report: &SavedReport, finding: &SavedFinding) -> bool {
-    let Some(refusals) = &report.sections.refusals else { return finding.is_denied() };
-    refusals.iter().any(|refusal| refusal.workload == finding.workload && refusal.rules.contains(&finding.rule))
+fn would_block_workload_creation(summary: &WorkloadSummary, finding: &SavedFinding) -> bool {
+    if summary.report.sections.refusals.is_none() {
+        return finding.is_denied();
+    }
+    summary.refusing_rules.contains(finding.rule.as_str())
 }
 
 fn write_finding(
