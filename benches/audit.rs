@@ -1,6 +1,6 @@
 //! `plimsoll audit` of a real API server: first of 2,000 StatefulSets of Redis with their ConfigMaps, then of 10,000 with Services
 //! and claims beside 100,000 other objects (`cargo bench --bench audit -- small` leaves that out), and last of many
-//! servers in one namespace (`-- growth` measures only that). Without etcd, kube-apiserver
+//! servers in one namespace, also with `adopt` (`-- growth` measures only that). Without etcd, kube-apiserver
 //! and kubectl (`make control-plane`) nothing is measured, and the output says so.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a benchmark may end at an error")]
 
@@ -28,6 +28,7 @@ use support::control_plane::{self, ControlPlane};
 
 /// The fastest run is shown, since neighbours only ever add.
 const RUNS: u32 = 3;
+const AUDIT: &str = "audit --no-exit-codes";
 
 /// A cluster that grows.
 struct Cluster {
@@ -61,25 +62,32 @@ fn main() -> io::Result<()> {
 }
 
 impl Cluster {
-    /// Measures the audit of many servers in one namespace, and once of ten times as many.
+    /// Measures each command on many servers in one namespace, and once on ten times as many.
     fn measure_growth(&self) -> io::Result<()> {
         let builds = Build::all();
-        let [mut few, mut many] = crowd::SERVERS.map(|servers| {
+        let namespaces = crowd::SERVERS.map(|servers| {
             let namespace = self.control_plane.namespace(&format!("crowd-{servers}"));
             self.api_server.create_all(&namespace, &crowd::build_objects(&namespace, servers));
-            builds.iter().map(|build| self.build_audit(build, &["-n", &namespace])).collect::<Vec<Command>>()
+            namespace
         });
-        let (few, many) = (run_fastest(&mut few, RUNS)?, run_fastest(&mut many, 1)?);
         writeln!(io::stdout(), "{}", crowd::HEADING)?;
-        for (index, build) in builds.iter().enumerate() {
-            writeln!(io::stdout(), "{}", crowd::format_row("`audit`", &build.name, &few[index], &many[index]))?;
+        // No Pod runs, so `adopt` tries each rollout, but queries no server.
+        for (work, words) in [("`audit`", AUDIT), ("`adopt`, its plan", "adopt")] {
+            let [mut few, mut many] = namespaces.each_ref().map(|namespace| {
+                let scope = ["-n", namespace.as_str()];
+                builds.iter().map(|build| self.build_command(build, words, &scope)).collect::<Vec<Command>>()
+            });
+            let (few, many) = (run_fastest(&mut few, RUNS)?, run_fastest(&mut many, 1)?);
+            for (index, build) in builds.iter().enumerate() {
+                writeln!(io::stdout(), "{}", crowd::format_row(work, &build.name, &few[index], &many[index]))?;
+            }
         }
         Ok(())
     }
 
-    fn build_audit(&self, build: &Build, scope: &[&str]) -> Command {
+    fn build_command(&self, build: &Build, words: &str, scope: &[&str]) -> Command {
         let mut command = Command::new(&build.program);
-        command.args(["audit", "--no-exit-codes"]).args(scope).args(build.options());
+        command.args(words.split(' ')).args(scope).args(build.options());
         command.env("KUBECONFIG", self.control_plane.kubeconfig());
         command
     }
@@ -101,7 +109,7 @@ impl Cluster {
     /// Returns the comparison of the builds' outputs.
     fn audit(&self, name: &str, rounds: u32) -> io::Result<String> {
         let builds = Build::all();
-        let mut commands: Vec<Command> = builds.iter().map(|build| self.build_audit(build, &["-A"])).collect();
+        let mut commands: Vec<Command> = builds.iter().map(|build| self.build_command(build, AUDIT, &["-A"])).collect();
         let server = Process::child("kube-apiserver").ok_or(io::ErrorKind::NotFound)?;
         let (pages_before, bytes_before) = self.api_server.count_pages();
         let time_before = server.cpu_time();

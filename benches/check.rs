@@ -103,6 +103,7 @@ fn measure_growth(output: &mut impl Write) -> io::Result<()> {
         ("`check`", "check --no-exit-codes"),
         ("`fix --diff`", "fix --diff"),
         ("`audit --from-dump`", "audit --no-exit-codes -A --from-dump"),
+        ("`policy impact`", "policy impact production"),
     ] {
         let [mut few, mut many] = files
             .each_ref()
