@@ -60,8 +60,8 @@ impl RunReport {
 
     /// Returns true if this is an audit, and the workload's next rollout does not fix `finding`.
     pub(super) fn is_unfixed_by_next_rollout(&self, finding: &Finding) -> bool {
-        let mut rollouts = self.rollouts.iter().filter(|rollout| rollout.workload == finding.workload);
-        self.triage.is_some() && !rollouts.any(|rollout| rollout.patched.iter().any(|rule| *rule == finding.rule))
+        let Some(triage) = &self.triage else { return false };
+        !triage.fixed_by_rollout.contains(&(finding.workload.clone(), finding.rule.to_string()))
     }
 
     /// Returns the webhook's action on a finding if its workload were created again, as the audit's forecast simulated

@@ -12,7 +12,7 @@ mod risk;
 mod steps;
 mod workload;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 pub(super) use self::causes::group_findings_by_cause;
 pub(crate) use self::commands::kubectl_short_kind;
@@ -88,7 +88,15 @@ impl RunReport {
         }
         let (workloads, assessments) = all.into_iter().unzip();
         self.workloads = workloads;
-        self.triage = Some(Triage { assessments, steps, rules });
+        self.triage = Some(Triage { assessments, steps, rules, fixed_by_rollout: self.list_fixes_of_rollouts() });
+    }
+
+    fn list_fixes_of_rollouts(&self) -> BTreeSet<(ObjectRef, String)> {
+        let mut fixes = BTreeSet::new();
+        for rollout in &self.rollouts {
+            fixes.extend(rollout.patched.iter().map(|rule| (rollout.workload.clone(), rule.clone())));
+        }
+        fixes
     }
 
     pub(crate) fn has_outage(&self) -> bool {

@@ -1,5 +1,7 @@
 //! The data types for the result of an audit's triage: risks, data growth and next steps.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::incident::Incident;
@@ -15,6 +17,8 @@ pub(crate) struct Triage {
     pub(crate) steps: Vec<AuditNextStep>,
     /// The rules that `--rule` selected; empty for all rules.
     pub(crate) rules: Vec<String>,
+    /// Each workload with each rule that its next rollout fixes.
+    pub(crate) fixed_by_rollout: BTreeSet<(ObjectRef, String)>,
 }
 
 /// The risk level of a workload. The worst variant comes first.
