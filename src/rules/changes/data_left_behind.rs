@@ -1,6 +1,7 @@
 //! A change after which a server no longer loads or saves its files.
 
 use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
+use crate::purpose::Purpose;
 use crate::rules::define::door::Door;
 use crate::rules::define::info::{Doors, FixSafety, Strongest};
 use crate::rules::define::profile::{Profiles, WARN};
@@ -15,6 +16,7 @@ use crate::rules::scene::{
     AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
     Scene, ServerChange, StartVariant,
 };
+use crate::workload::Persistence;
 
 rule! {
     /// A change leaves the server's data behind
@@ -31,6 +33,7 @@ rule! {
     /// - All Pods of a Sentinel group or Cluster without files stop at once. This is high.
     /// - A declared queue or store that keeps no files is restarted, and no replica can take over. This is high. It is medium if
     ///   the server is removed or scaled to 0, or if a rolling update puts two servers on one folder.
+    /// - An inferred queue turns its append-only file off, and keeps only snapshots. This is medium.
     ///
     /// A server whose purpose is `cache` passes, and so does a replica of another workload. For an unknown image, only the claims
     /// are compared.
@@ -87,7 +90,9 @@ impl SceneRule for DataLeftBehind {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for succession in scene.list_server_changes() {
             findings.extend(
-                check_server_keeps_data(scene, &succession).or_else(|| check_restart_keeps_data(scene, &succession)),
+                check_server_keeps_data(scene, &succession)
+                    .or_else(|| check_restart_keeps_data(scene, &succession))
+                    .or_else(|| check_inferred_queue_keeps_aof(scene, &succession)),
             );
         }
     }
@@ -175,6 +180,24 @@ fn check_restart_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<
     let when = if scene.is_workload_removed() { "in an earlier change, " } else { "" };
     let advice = format!("{advice}; to accept the loss, {when}{}", advise_annotation(RESTART_RULE));
     Some(build_finding(scene, succession, None, message, &advice).with_severity(severity).mark_as_needing_consent())
+}
+
+/// Reports an inferred queue that keeps only its snapshots. `queue-not-durable` fails the run only for a declared one.
+fn check_inferred_queue_keeps_aof(scene: &Scene, succession: &ServerChange) -> Option<Finding> {
+    let purpose = scene.purpose().filter(|purpose| purpose.value == Purpose::Queue && !purpose.is_declared())?;
+    let old = succession.old.config.as_ref()?.persistence.value()?;
+    let new = succession.new?.config.as_ref()?.persistence.value()?;
+    let is_loaded = matches!(succession.data_outcome, PredictedDataOutcome::Loaded(_));
+    if scene.context().door != Door::Files || !is_loaded || *old != Persistence::Both || *new != Persistence::Rdb {
+        return None;
+    }
+    let message = format!(
+        "appendonly is turned off, so {} loses the jobs since its last snapshot in a crash",
+        purpose.describe_as_purpose_with_evidence()
+    );
+    let advice = "keep appendonly; if the server is no queue, declare its purpose";
+    let finding = build_finding(scene, succession, Some("appendonly"), message, advice);
+    Some(finding.with_severity(Severity::Medium).depending_on_purpose(purpose).mark_as_found_only_in_files())
 }
 
 fn report_data_left_behind(

@@ -31,6 +31,19 @@ fn changed_data_location_fails_with_data_left_behind() {
 }
 
 #[test]
+fn an_inferred_queue_must_keep_its_append_only_file() {
+    let worker = "---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: worker, namespace: shop}, spec: {template: \
+        {spec: {containers: [{name: app, image: app, env: [{name: BULLMQ_REDIS_URL, value: 'redis://queue:6379'}]}]}}}}\n";
+    let inferred = [QUEUE, worker].concat();
+    let off = [(AOF, "--appendonly, 'no'")];
+    change(&inferred, &off).fails_for("medium data-left-behind", "appendonly is turned off, so this queue (inferred");
+    for other in [QUEUE, &annotated(&inferred, "plimsoll.dev/purpose: store")] {
+        assert!(!change(other, &off).has("data-left-behind"), "{other}");
+    }
+    change(&inferred, &[("7.4.11", "7.4.12")]).passes_as(&["restarted"]);
+}
+
+#[test]
 fn renaming_a_volume_or_mount_path_keeps_the_data() {
     compare(QUEUE, &deployment()).passes_as(&["replaced"]);
     change(&deployment(), &[("name: data,", "name: files,")]).passes_as(&["restarted"]);
