@@ -74,6 +74,15 @@ impl WorkloadUpdate<'_> {
             && !is_different_object(self.old, self.new)
     }
 
+    /// Lists the passwords that are known to change, each as the name of a Secret and its key.
+    pub(super) fn list_changed_passwords(&self) -> Vec<(String, String)> {
+        let mut passwords = Vec::new();
+        for secret in &self.secrets {
+            passwords.extend(secret.password_keys.iter().map(|key| (secret.name.name.clone(), key.clone())));
+        }
+        passwords
+    }
+
     /// Returns true if the workload's controller replaces the Pods.
     pub(super) fn triggers_rollout(&self) -> bool {
         let mut inputs = self

@@ -234,6 +234,7 @@ fn judge_updated_workload(
         relocation,
         replacement: update.triggers_rollout().then_some(PodReplacement::Rollout),
         changed_secrets: secrets,
+        changed_passwords: update.list_changed_passwords(),
         dropped_objects: dropped,
     };
     let elsewhere = elsewhere::find_moved_services_and_clients(old_workload, workload.manifest_set(), old, new);

@@ -17,6 +17,8 @@ const PASSWORD_WORDS: [&str; 4] = ["pass", "pwd", "auth", "acl"];
 pub(super) struct ChangedSecret {
     pub(super) name: ObjectRef,
     pub(super) effect: SecretEffect,
+    /// The keys whose plain value changes, and that the Pod takes by name as a password.
+    pub(super) password_keys: Vec<String>,
 }
 
 /// The effect of a changed Secret on a running server, ordered from least to most severe.
@@ -67,7 +69,12 @@ pub(super) fn list_changed_secrets(
             }
             None => continue,
         };
-        changed.push(ChangedSecret { name: ObjectRef::new("v1", "Secret", &new.name().namespace, name), effect });
+        keys.retain(|key| {
+            is_plain && references.iter().any(|reference| reference.is_password && reference.key == key.name)
+        });
+        let password_keys = keys.into_iter().map(|key| key.name).collect();
+        let name = ObjectRef::new("v1", "Secret", &new.name().namespace, name);
+        changed.push(ChangedSecret { name, effect, password_keys });
     }
     changed
 }

@@ -1,6 +1,8 @@
 //! A change after which clients no longer reach their server.
 
-use crate::kubernetes::{ObjectRef, Place, Pointer};
+use serde_json::Value;
+
+use crate::kubernetes::{ObjectRef, Place, Pointer, array_at, text_at};
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::{Doors, FixSafety};
 use crate::rules::define::profile::{Profiles, WARN};
@@ -22,6 +24,8 @@ rule! {
     /// - The NetworkPolicies no longer admit anybody, or no longer admit a client among the files.
     /// - The server begins to demand a new password or TLS, and a client among the files does not change. This is medium, because the
     ///   client's settings may be in a Secret.
+    /// - The password changes in a Secret from which the server and a client among the files take a variable, and the server does not
+    ///   restart. This is medium. An encrypted Secret only gets a note, because its plain value may be the same.
     ///
     /// ## Why it matters
     /// The server is ready and the rollout succeeds. The errors appear in the applications, some only when they next connect.
@@ -90,7 +94,10 @@ impl SceneRule for ClientsCutOff {
         }
         if !scene.is_workload_removed() {
             findings.extend(check_network_policies_admit_clients(scene, &old_scene));
-            findings.extend(check_new_password_or_tls_requirement(scene, &old_scene));
+            findings.extend(
+                check_new_password_or_tls_requirement(scene, &old_scene)
+                    .or_else(|| check_server_gets_changed_password(scene, &old_scene)),
+            );
         }
     }
 }
@@ -193,6 +200,47 @@ fn check_new_password_or_tls_requirement<'a>(scene: &Scene<'a>, old_scene: &Scen
     let violation =
         ClientsCutOff::finding(scene.workload(), &server.name, scene.workload().place(server.at.clone()), message);
     Some(violation.with_severity(Severity::Medium).with_fix(fix))
+}
+
+/// Reports the clients that take a new password from a Secret at their next start, while the server keeps the old one.
+fn check_server_gets_changed_password<'a>(scene: &Scene<'a>, old_scene: &Scene<'a>) -> Option<Finding> {
+    let server = scene.workload().servers().next()?;
+    for (secret, key) in scene.list_passwords_awaiting_restart() {
+        if scene.ports_and_auth(server).password != Tristate::Yes
+            || !has_variable_from_secret(scene.container_json(server), secret, key)
+        {
+            continue;
+        }
+        let mut locked_out = Vec::new();
+        for client in scene.list_clients_retained_by_change(old_scene) {
+            let containers = array_at(client.new, "/spec/template/spec/containers");
+            if containers.iter().any(|container| has_variable_from_secret(container, secret, key)) {
+                locked_out.push(ObjectRef::of(client.new));
+            }
+        }
+        if locked_out.is_empty() {
+            continue;
+        }
+        let message = format!(
+            "the password in Secret {secret} changes, but the server keeps the old one, and refuses new Pods of {}",
+            format_client_list(&locked_out)
+        );
+        let fix =
+            Fix::display("restart the server and its clients in the same change, by annotating their Pod templates");
+        let place = scene.workload().place(server.at.clone());
+        let violation = ClientsCutOff::finding(scene.workload(), &server.name, place, message);
+        return Some(violation.with_severity(Severity::Medium).with_fix(fix));
+    }
+    None
+}
+
+fn has_variable_from_secret(container: &Value, secret: &str, key: &str) -> bool {
+    let is_from_key = |variable: &Value| {
+        let reference = &variable["valueFrom"]["secretKeyRef"];
+        text_at(reference, "/name") == secret && text_at(reference, "/key") == key
+    };
+    array_at(container, "/env").iter().any(is_from_key)
+        || array_at(container, "/envFrom").iter().any(|source| text_at(source, "/secretRef/name") == secret)
 }
 
 fn format_client_list(clients: &[ObjectRef]) -> String {

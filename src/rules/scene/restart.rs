@@ -48,6 +48,15 @@ impl Scene<'_> {
             && (transition.replacement.is_some() || old_start != new_start || is_recreated())
     }
 
+    /// Lists the changed passwords that the running Pods don't get, each as the name of a Secret and its key. An
+    /// operator may pass them on without a restart.
+    pub(crate) fn list_passwords_awaiting_restart(&self) -> &[(String, String)] {
+        let (Some(before), Some(transition)) = (self.before, self.deployment_facts_of_change()) else { return &[] };
+        let has_pods = [before.workload, self.workload()].iter().all(|side| side.replicas.value() != Some(&0));
+        let keeps_pods = has_pods && self.is_workload_updated_in_place() && !self.restarts_pods_in_place();
+        if keeps_pods && self.custom_resource_kind().is_none() { transition.changed_passwords.as_slice() } else { &[] }
+    }
+
     /// Returns true if the Pods restart one by one, and a replica may take over from a master that keeps no files.
     pub(crate) fn may_fail_over_during_restart(&self) -> bool {
         let topology = self.workload().topology;

@@ -98,6 +98,8 @@ pub(crate) struct Transition {
     /// The Secrets that the Pods use and that the update changes. Values that a Helm chart generates randomly don't
     /// count.
     pub(crate) changed_secrets: Vec<ObjectRef>,
+    /// The passwords that are known to change, each as the name of a Secret and its key.
+    pub(crate) changed_passwords: Vec<(String, String)>,
     pub(crate) dropped_objects: Vec<DroppedObject>,
 }
 

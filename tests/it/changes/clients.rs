@@ -52,3 +52,18 @@ fn a_new_password_needs_a_change_of_the_clients() {
     compare(&open, &application()).fails_for("medium clients-cut-off", "demand a password");
     compare(&open, &edited(&application(), &[("redis://", "redis://:$(PASSWORD)@")])).passes_as(&["restarted"]);
 }
+
+#[test]
+fn a_password_in_a_shared_secret_needs_a_restart_of_the_server() {
+    let secret = "---\n{apiVersion: v1, kind: Secret, metadata: {name: cache}, stringData: {password: hunter2}}\n";
+    let login = "env: [{name: REDIS_PASSWORD, valueFrom: {secretKeyRef: {name: cache, key: password}}}, {name: URL";
+    let shared = edited(&application(), &[("env: [{name: URL", login)]) + secret;
+    let rotation = ("hunter2", "hunter3");
+    change(&shared, &[rotation]).fails_for("medium clients-cut-off", "refuses new Pods of Deployment web");
+    change(&shared, &[rotation, ("{labels: {app:", "{annotations: {rotated: a}, labels: {app:")])
+        .passes_as(&["restarted"]);
+    // Neither an encrypted value nor a client with another source proves the harm.
+    for unproved in [edited(&shared, &[("stringData:", "sops: {}, stringData:")]), application() + secret] {
+        assert!(!change(&unproved, &[rotation]).has("clients-cut-off"), "{unproved}");
+    }
+}
