@@ -64,7 +64,7 @@ pub(crate) enum FailOn {
     Deny,
     /// Everything that is refused, patched or warned about.
     Warn,
-    /// For `audit` only: no finding, but a Redis that does not serve (exit code 15).
+    /// For `audit` only: no finding, but a Redis that does not serve (exit code 15) or whose verdict is unknown (1).
     #[serde(skip)]
     Outage,
 }

@@ -66,7 +66,9 @@ impl ThresholdArgs {
     }
 
     fn fails_for_incomplete_input(&self, report: &RunReport) -> bool {
-        report.should_fail_as_incomplete(if self.strict { Strictness::Strict } else { Strictness::Usual })
+        // A server that does not answer may be down, so a test for outages must not pass without its verdict.
+        (self.gate.fails_on_outage() && report.describe_unjudged_server_sets().is_some())
+            || report.should_fail_as_incomplete(if self.strict { Strictness::Strict } else { Strictness::Usual })
     }
 
     /// Returns the exit code for `report`. `has_read_all_input` is true if all paths and all kinds of workloads could

@@ -115,7 +115,7 @@ impl Audit {
         if self.threshold.gate.fails_on_outage()
             && let Some(unknown) = report.describe_unjudged_server_sets()
         {
-            print_note(format!("{unknown}; the verdict `unknown` passes --fail-on outage"));
+            print_note(format!("{unknown}, so --fail-on outage can't rule out an outage"));
         }
         Ok(ExitCode::from(self.threshold.exit_code_for_report(&report, is_whole)))
     }

@@ -102,7 +102,7 @@ fn busy(program: &Path) {
     fs::write(&file, "only-ours-is-wrong").unwrap();
     assert_eq!(stage.is_silent()["verdicts"][0]["state"], "unknown");
     let gate = stage.run(&["--fail-on", "outage"]);
-    assert!(gate.code == 0 && gate.err.contains("1 of 1 set of servers could not be judged"), "{}", gate.err);
+    assert!(gate.code == 1 && gate.err.contains("1 of 1 set of servers could not be judged"), "{}", gate.err);
     fs::write(&file, "hush\n").unwrap();
     stage.serves();
     let steps = stage.report()["audit"]["nextSteps"].to_string();
