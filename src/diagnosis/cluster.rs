@@ -152,6 +152,13 @@ fn has_fewer_masters_than_cluster_size(nodes: &[&RedisInstance]) -> bool {
     nodes.iter().all(|node| cluster_info_number_or_zero(node, "cluster_size") > masters)
 }
 
+/// Returns true if `node`, which is not in `set`, may be a master of that Cluster that has lost its nodes.conf.
+pub(super) fn may_be_lost_master_of(set: &ServerSet, node: &RedisInstance) -> bool {
+    node.info_number("cluster_enabled") == 1
+        && knows_no_other_node(node)
+        && has_fewer_masters_than_cluster_size(&set.servers)
+}
+
 /// Diagnoses a master that lost its nodes.conf and came back as a new node. If the address is unchanged, Redis never
 /// marks the old node as failed, whereas Valkey does so at once.
 fn diagnose_master_that_lost_nodes_conf(

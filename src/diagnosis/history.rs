@@ -29,12 +29,8 @@ pub(super) fn compare_data_with_master(server: &RedisInstance, master: &RedisIns
     if keys == 0 {
         return DataRelationToMaster::Contained;
     }
-    let (server_ids, master_ids) =
-        (list_current_and_previous_replication_ids(server), list_current_and_previous_replication_ids(master));
     // A master with less than half the keys may have had a `FLUSHALL`, so a lagging server may have the last copy.
-    if master.sum_keyspace_counter_over_databases("keys") < keys.div_ceil(2)
-        || !server_ids.iter().any(|id| master_ids.contains(id))
-    {
+    if master.sum_keyspace_counter_over_databases("keys") < keys.div_ceil(2) || !have_common_history(server, master) {
         return DataRelationToMaster::Unrelated;
     }
     let (id, offset) = (server.info_text("master_replid"), server.info_number("master_repl_offset"));
@@ -45,6 +41,12 @@ pub(super) fn compare_data_with_master(server: &RedisInstance, master: &RedisIns
     } else {
         DataRelationToMaster::Forked
     }
+}
+
+/// Returns true if two servers share a current or previous replication ID.
+pub(super) fn have_common_history(first: &RedisInstance, second: &RedisInstance) -> bool {
+    let ids = list_current_and_previous_replication_ids(first);
+    list_current_and_previous_replication_ids(second).iter().any(|id| ids.contains(id))
 }
 
 /// Lists a server's current and previous replication IDs. An ID of all zeros means unset, and is left out.

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::history::have_common_history;
 use super::member::{QueryOutcome, RedisInstance, format_instance_names};
 use super::sets::{ServerSet, group_into_server_sets};
-use super::verdict::{Diagnosis, ServerSetVerdict};
+use super::verdict::{Diagnosis, ServerSetVerdict, ServingState};
 use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
 use crate::rules::OutageCause;
+use crate::workload::ADDRESS_ONLY_KIND;
 
 /// Returns the verdict of each set of servers, keyed by the set's main workload, which is preferably the one with the
 /// master. A workload with several sets, such as Sentinels that monitor several unknown masters, gets the worst
@@ -19,6 +21,7 @@ pub(crate) fn diagnose_server_sets_by_main_workload(
     for instance in instances {
         by_namespace.entry(&instance.declared_setup.object.namespace).or_default().push(instance);
     }
+    let bare_masters: Vec<&RedisInstance> = instances.iter().filter(|instance| is_bare_master(instance)).collect();
     let mut verdicts: BTreeMap<ObjectRef, ServerSetVerdict> = BTreeMap::new();
     for set in by_namespace.values().flat_map(|instances| group_into_server_sets(instances)) {
         let lead = set.servers_and_sentinels().min_by_key(|instance| {
@@ -29,7 +32,10 @@ pub(crate) fn diagnose_server_sets_by_main_workload(
             )
         });
         let Some(workload) = lead.map(|lead| lead.declared_setup.object.clone()) else { continue };
-        let diagnosis = find_worst_diagnosis_of_server_set(&set);
+        let mut diagnosis = find_worst_diagnosis_of_server_set(&set);
+        if diagnosis.state == ServingState::Serving {
+            diagnosis = diagnose_possible_split(&set, &bare_masters).unwrap_or(diagnosis);
+        }
         if let Some(verdict) = verdicts.get_mut(&workload) {
             verdict.replace_diagnosis_if_worse(&diagnosis);
             continue;
@@ -41,6 +47,34 @@ pub(crate) fn diagnose_server_sets_by_main_workload(
             .insert(workload.clone(), ServerSetVerdict { workload, others: others.into_iter().collect(), diagnosis });
     }
     verdicts
+}
+
+/// Returns true for a master whose address names no workload.
+fn is_bare_master(instance: &RedisInstance) -> bool {
+    instance.is_master() && instance.declared_setup.object.kind == ADDRESS_ONLY_KIND
+}
+
+/// Diagnoses a set of bare addresses from which another master may have split off. That is no proved outage: only a
+/// workload tells a split from servers that were parted on purpose.
+fn diagnose_possible_split(set: &ServerSet, bare_masters: &[&RedisInstance]) -> Option<Diagnosis> {
+    let own = set.servers.iter().copied().find(|server| is_bare_master(server))?;
+    for &other in bare_masters {
+        if set.servers.iter().any(|server| server.info_text("run_id") == other.info_text("run_id")) {
+            continue;
+        }
+        let may_have_split = if own.info_number("cluster_enabled") == 1 {
+            cluster::may_be_lost_master_of(set, other)
+        } else {
+            have_common_history(own, other)
+        };
+        if may_have_split {
+            return Some(Diagnosis::unknown(format!(
+                "{} may have split from {}; if they belong together, name their workload: NAMESPACE/NAME=HOST:PORT",
+                other.name, own.name
+            )));
+        }
+    }
+    None
 }
 
 /// Returns the worst diagnosis of a set. Among equally bad diagnoses the first wins, so causes are checked before

@@ -147,6 +147,29 @@ fn a_promoted_replica_is_a_second_master_whatever_the_manifest_says() {
     assert_eq!(states(&members), [ServingState::NotServing]);
 }
 
+fn bare_server(host: &str, info: &str) -> RedisInstance {
+    server(&Arc::new(DeclaredSetup::from_workload_without_related_objects(&Workload::of_address(host))), host, info)
+}
+
+#[test]
+fn bare_masters_with_a_common_history_are_not_called_serving() {
+    let old = || bare_server("a", "master_replid:1 master_replid2:0");
+    assert_eq!(states(&[old(), bare_server("b", "master_replid:2 master_replid2:1")]), [ServingState::Unknown; 2]);
+    assert_eq!(states(&[old(), bare_server("b", "master_replid:2 master_replid2:0")]), [ServingState::Serving; 2]);
+    // One server, under two addresses.
+    assert_eq!(states(&[old(), bare_server("b", "master_replid:1 run_id:a")]), [ServingState::Serving; 2]);
+}
+
+#[test]
+fn a_bare_cluster_is_not_called_serving_beside_a_node_that_may_be_its_lost_master() {
+    let mut nodes = ["a", "b"].map(|host| bare_server(host, "cluster_enabled:1"));
+    nodes[0].answers.cluster =
+        fields("cluster_state:ok cluster_slots_assigned:16384 cluster_known_nodes:3 cluster_size:3");
+    nodes[1].answers.cluster = fields("cluster_known_nodes:1 cluster_slots_assigned:0");
+    assert_eq!(states(&nodes[..1]), [ServingState::Serving]);
+    assert_eq!(states(&nodes), [ServingState::Unknown, ServingState::NotServing]);
+}
+
 #[test]
 fn a_step_names_the_announced_address_and_leaves_roles_to_an_operator() {
     let mut cart = shape("cart", Topology::Replication, 2);
