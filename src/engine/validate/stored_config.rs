@@ -7,7 +7,7 @@ use super::recorded_findings::ConfigMapChange;
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::Judged;
-use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, quote_for_shell, to_printable_line};
+use crate::kubernetes::{Inventory as _, Lookup, ObjectRef, quote_for_shell, string_in_map, to_printable_line};
 use crate::patch::ownership::Record;
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -44,13 +44,13 @@ pub(super) fn explain_config_map_changed_since_rollout(
     if names.is_empty() {
         return None;
     }
-    let previous_maxmemory =
-        changed.into_iter().flatten().find_map(format_maxmemory_in_parentheses).unwrap_or_default();
+    let previous = changed.into_iter().flatten().find_map(format_maxmemory_in_parentheses).unwrap_or_default();
+    let release = string_in_map(stored.object, "/metadata/annotations", "meta.helm.sh/release-name");
+    let [namespace, release] = [old.object.namespace.as_str(), release.unwrap_or("RELEASE")].map(quote_for_shell);
     Some(to_printable_line(&format!(
         "ConfigMap {} is already stored, and the next restart of any Pod will load it despite this denial. To go back, apply \
-         its previous content{previous_maxmemory} or run `helm -n {} rollback`, then delete the Pods that have restarted since",
-        names.join(", "),
-        quote_for_shell(&old.object.namespace)
+         its previous content{previous} or run `helm -n {namespace} rollback {release}`, then delete the Pods that have restarted since",
+        names.join(", ")
     )))
 }
 

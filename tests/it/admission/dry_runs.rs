@@ -129,7 +129,7 @@ fn rollout_denial_notes_that_the_changed_config_map_is_already_stored() {
         namespace.apply(&conf(line), None);
         let denial = namespace.apply(&set("256Mi", "b"), Some(&stored)).1.denial.unwrap();
         let note = "ConfigMap cart is already stored, and the next restart of any Pod will load it despite this denial. To go \
-                    back, apply its previous content (maxmemory 100mb) or run `helm -n shop rollback`, then delete the Pods that have \
+                    back, apply its previous content (maxmemory 100mb) or run `helm -n shop rollback RELEASE`, then delete the Pods that have \
                     restarted since";
         assert_eq!(denial.lines().nth_back(1), Some(note), "{line}");
     }
