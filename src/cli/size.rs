@@ -59,7 +59,8 @@ pub(crate) struct SizeCommand {
     /// The time that a snapshot takes [default: twice as long as maxmemory at 100 MB/s].
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     snapshot_seconds: Option<u32>,
-    /// How the data set is written to disk [default: aof; for a cache none].
+    /// How the data set is written to disk [default: aof; for a cache none, or rdb with replication or Sentinel under bounded,
+    /// production and resilient].
     #[arg(long, value_name = "KIND", value_enum)]
     persistence: Option<PersistenceKind>,
     /// How the servers belong together [default: standalone].

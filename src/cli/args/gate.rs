@@ -17,7 +17,7 @@ pub(crate) struct GateArgs {
     /// The lowest severity that makes the exit code 11 (info), 12 (low), 13 (medium) or 14 (high).
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = DEFAULT_THRESHOLD)]
     threshold: SeverityArg,
-    /// Make the exit code follow what admission does, whatever the severity.
+    /// Make the exit code follow the policy's action, or an outage, whatever the severity.
     #[arg(long, value_name = "ACTION", value_enum, conflicts_with = "threshold")]
     fail_on: Option<FailOn>,
 }

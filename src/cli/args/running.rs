@@ -56,7 +56,7 @@ pub(crate) struct AccessArgs {
     /// The ACL user of the servers.
     #[arg(long, value_name = "NAME")]
     live_user: Option<String>,
-    /// A file with the password of the servers; the default for one named workload or address is `$REDISCLI_AUTH`.
+    /// A file with a password that every queried server gets; the default for one named workload or address is `$REDISCLI_AUTH`.
     #[arg(long, value_name = "FILE")]
     live_password_file: Option<PathBuf>,
     /// A YAML file with a user and password for each namespace, workload or address (docs/audit.md). `$REDISCLI_AUTH` is

@@ -49,7 +49,7 @@ enum Command {
     /// Show what is new, fixed and unchanged from one report to a later one.
     ///
     /// The exit code is 0 where nothing new or worse fails the run; 11, 12, 13 or 14 where the highest of such findings is
-    /// info, low, medium or high; 2 where a file is not a report.
+    /// info, low, medium or high; 1 where the later report is incomplete; 2 where a file is not a report.
     Diff(Box<diff::DiffReportsCommand>),
     /// Delete the report objects that `plimsoll audit --watch` wrote.
     ///
