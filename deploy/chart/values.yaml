@@ -2,8 +2,8 @@
 
 # observe: log and count findings. warn: also warn users. enforce: patch and deny as the policies say.
 # Under enforce, creates and updates of Redis workloads are refused while no replica answers. Otherwise only rollouts of
-# workloads that hold Plimsoll's values are.
-mode: observe
+# workloads that hold Plimsoll's values are. "" is observe, but stops an upgrade of a webhook that warns or enforces.
+mode: ""
 # Enforce only in the namespaces with this label, such as plimsoll.dev/mode=enforce. The others keep the mode above, which must be
 # observe or warn.
 enforceLabel: ""

@@ -129,6 +129,11 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* The mode. Its value is empty by default, so that checks.yaml can tell a chosen observe from a forgotten mode. */}}
+{{- define "plimsoll.mode" -}}
+{{- .Values.mode | default "observe" -}}
+{{- end -}}
+
 {{/* Not empty if any namespace can be enforced. */}}
 {{- define "plimsoll.enforces" -}}
 {{- if or (eq .Values.mode "enforce") .Values.enforceLabel }}true{{ end -}}

@@ -42,6 +42,22 @@
     {{- fail "enforceLabel needs mode=observe or mode=warn for the other namespaces; to enforce in all, add --set enforceLabel=" -}}
   {{- end -}}
 {{- end -}}
+{{- /* An upgrade with --set or -f drops the earlier values. Keeping only the mode would enforce without the exclusions and policies. */ -}}
+{{- if and .Values.webhook.enabled (not .Values.mode) -}}
+  {{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace (include "plimsoll.name" .) -}}
+  {{- /* Flux always gives all values, and reverting the commit that enforced must work. */ -}}
+  {{- if not (dig "metadata" "labels" "helm.toolkit.fluxcd.io/name" "" $deployment) -}}
+    {{- range dig "spec" "template" "spec" "containers" list $deployment -}}
+      {{- range .args -}}
+        {{- if or (has . (list "--mode=warn" "--mode=enforce")) (and (hasPrefix "--enforce-label=" .) (not $.Values.enforceLabel)) -}}
+          {{- fail (print
+            "The webhook runs with " . ", which these values would end, and they name no mode. Nothing was changed.\n"
+            "To keep your earlier values, add --reset-then-reuse-values. To go back to observe, add --set mode=observe.") -}}
+        {{- end -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- range .Values.extraArgs -}}
   {{- if regexMatch "^--(mode|enforce-label|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
     {{- fail (printf "extraArgs: %s is set by the chart; only the values mode, enforceLabel, profile, ruleset, ports and certificates change its arguments" .) -}}

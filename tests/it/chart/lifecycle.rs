@@ -96,6 +96,42 @@ fn upgrades_keep_the_certificates_and_an_uninstall_keeps_only_policies() {
 }
 
 #[test]
+fn an_upgrade_that_forgets_the_mode_changes_nothing() {
+    const TEST: &str = "an_upgrade_that_forgets_the_mode_changes_nothing";
+    let Some(cluster) = exclusive(TEST) else { return };
+    let arguments =
+        || cluster.get("deployment", SYSTEM, "plimsoll")["spec"]["template"]["spec"]["containers"][0]["args"].take();
+    for helm in helms(TEST) {
+        let release = ChartRelease::usual(&cluster, helm);
+        release.install_as_documented();
+        let observing = arguments();
+        for (values, argument) in [
+            ("enforceLabel=a=b", "--enforce-label=a=b"),
+            ("mode=warn", "--mode=warn"),
+            ("mode=enforce", "--mode=enforce"),
+        ] {
+            release.run("upgrade", &[CHART, "--set", values]).done();
+            let before = arguments();
+            let refused = release.run("upgrade", &[CHART, "--set=replicas=3"]);
+            assert!(!refused.ok && refused.stderr.contains(argument), "{helm}, {values}: {}", refused.stderr);
+            release.set("replicas=3");
+            assert_eq!(arguments(), before, "{helm}, {values}");
+        }
+        release.run("upgrade", &[CHART, "--set=mode=observe"]).done();
+        assert_eq!(arguments(), observing, "{helm}");
+
+        release.set("mode=enforce");
+        let as_flux = ["label", "deployment/plimsoll", "-n", SYSTEM, "helm.toolkit.fluxcd.io/name=plimsoll"];
+        cluster.kubectl(&as_flux, "").done();
+        release.run("upgrade", &[CHART, "--reset-values"]).done();
+        assert_eq!(arguments(), observing, "{helm}: a revert under Flux");
+        release.run("uninstall", &[]).done();
+        await_nothing_installed(&cluster);
+        delete_definitions(&cluster);
+    }
+}
+
+#[test]
 fn unusual_release_names_install_and_disabling_the_webhook_keeps_the_audit() {
     const TEST: &str = "unusual_release_names_install_and_disabling_the_webhook_keeps_the_audit";
     const LONGEST: &str = "1.a-release-name-that-is-as-long-as-helm-allows-it-be";

@@ -66,7 +66,7 @@ spec:
         - {{ include "plimsoll.container" . | indent 10 | trim }}
           args:
             - serve
-            - --mode={{ .Values.mode }}
+            - --mode={{ include "plimsoll.mode" . }}
             {{- with .Values.enforceLabel }}
             - --enforce-label={{ . }}
             {{- end }}

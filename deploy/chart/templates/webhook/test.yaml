@@ -1,7 +1,7 @@
 {{- if .Values.webhook.enabled }}
 {{- /* One name for all: `helm test --logs` takes every hook for a Pod. The hash keeps the namespace from being one that exists. */}}
 {{- $test := print "plimsoll-self-test-" (print .Release.Namespace "/" .Release.Name | sha256sum | trunc 10) }}
-{{- include "plimsoll.selfTest" (list . $test .Values.mode dict) }}
+{{- include "plimsoll.selfTest" (list . $test (include "plimsoll.mode" .) dict) }}
 {{- $label := splitList "=" (default "" .Values.enforceLabel) }}
 {{- /* No second namespace can have the label that holds a namespace's name. */}}
 {{- if and .Values.enforceLabel (ne (first $label) "kubernetes.io/metadata.name") }}
