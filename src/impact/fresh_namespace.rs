@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Search, Seen, array_at, text_at};
+use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Search, Seen, SharedList, array_at, text_at};
 
 /// An inventory that hides the Pods, revisions and claims that an existing workload of the same name has created.
 pub(super) struct FirstCreateInventory<'a> {
@@ -48,5 +48,9 @@ impl Inventory for FirstCreateInventory<'_> {
 
     fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
         self.inner.search(list, search)
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.inner.shared_list(list)
     }
 }

@@ -11,7 +11,7 @@ use crate::engine::{
     Outcome, Simulation, WorkloadCache, with_adopt_annotation, with_pod_restart_change, without_recorded_limits,
 };
 use crate::kubernetes::capacity::strip_fields_irrelevant_to_quota;
-use crate::kubernetes::{Inventory, Lookup, ObjectRef, Search, Seen};
+use crate::kubernetes::{Inventory, Lookup, ObjectRef, Search, Seen, SharedList};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{Policies, ShownAdvice, Target, WebhookNamespaceSelectors};
 
@@ -49,6 +49,10 @@ impl Inventory for WithPods<'_> {
 
     fn search(&self, list: &Lookup, search: &Search) -> Seen<Vec<&Arc<Value>>> {
         self.inner.search(list, search)
+    }
+
+    fn shared_list(&self, list: &Lookup) -> Option<&Arc<SharedList>> {
+        self.inner.shared_list(list)
     }
 }
 
