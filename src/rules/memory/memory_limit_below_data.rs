@@ -4,9 +4,7 @@ use crate::kubernetes::capacity::{
     limit_ranges_allow_memory_request_and_limit, list_limit_ranges_in_namespace_of_workload,
 };
 use crate::kubernetes::{Place, Quantity};
-use crate::rules::advice::chart_fix::{ChartFix, HelmAdvice};
-use crate::rules::advice::step::{AdviceStep, format_steps_as_sentence};
-use crate::rules::define::context::Context;
+use crate::rules::advice::chart_fix::ChartTopic;
 use crate::rules::define::door::Door;
 use crate::rules::define::info::{Doors, FixSafety};
 use crate::rules::define::profile::{ProfileAction, Profiles, WARN};
@@ -126,7 +124,7 @@ rule! {
         doors: Doors::ADMISSION,
         change_harm: Some(ChangeHarm::NotLoaded),
         is_essential: true,
-        in_values: Some(advise_on_helm_values),
+        chart_topic: Some(ChartTopic::Resources),
     }
 }
 
@@ -202,27 +200,6 @@ fn check_new_limit_fits_data(scene: &Scene, server: &Container) -> Option<Findin
             .with_severity(severity)
             .with_gap_to_allowed_value(fraction_of(memory_needed_without_fork(data) - limit, limit)),
     )
-}
-
-/// Names the values for both ways out of a denial. The advice itself stays, since its order keeps the data.
-fn advise_on_helm_values(chart: &ChartFix) -> Option<HelmAdvice> {
-    let (context, server) = (chart.context, chart.container);
-    if context.door != Door::Admission {
-        return None;
-    }
-    let mut note = format!("the limit is {}.limits.memory", chart.helm_key_of_resources());
-    // The advice has the size. It may depend on replicas in other workloads, which `chart` does not show.
-    let lower = AdviceStep::set_directive(size::MAXMEMORY, "SIZE");
-    if !has_default_limit(context, server)
-        && let Some(steps) = chart.translate_steps_to_helm_values(&[lower])
-    {
-        note = format!("{note}; to lower maxmemory, {}", format_steps_as_sentence(&steps, None));
-    }
-    Some(HelmAdvice::Note(chart.append_chart_name(&note)))
-}
-
-fn has_default_limit(context: &Context, server: &Container) -> bool {
-    server.memory.limit_written().is_none() || context.owned.is_limit_from_limit_range(&server.name)
 }
 
 /// Returns true if the server can load `data`, the most that it may hold, or else a recent peak that leaves it writable.
@@ -371,7 +348,7 @@ fn locate_memory_limit(scene: &Scene, server: &Container) -> Place {
 /// Returns advice on restoring the old memory limit if the new one is a LimitRange's default. The usual advice to
 /// shrink the data first is impossible then, because every rollout gets the lower default.
 fn advise_on_limit_range_default(scene: &Scene, server: &Container, old_limit: u64) -> Option<String> {
-    if !has_default_limit(scene.context(), server) {
+    if server.memory.limit_written().is_some() && !scene.context().owned.is_limit_from_limit_range(&server.name) {
         return None;
     }
     let range = Memory::from_limit_range_defaults(list_limit_ranges_in_namespace_of_workload(

@@ -92,9 +92,8 @@ fn denial_of_a_config_map_names_the_value_that_has_the_line() {
 
 #[test]
 fn denial_of_an_upgrade_names_the_values_that_it_changes() {
-    let both = "master.resources.limits.memory; to lower maxmemory, set `maxmemory SIZE` in master.configuration";
     for (field, value, words) in [
-        ("resources", json!({"limits": {"memory": "256Mi"}}), both),
+        ("resources", json!({"limits": {"memory": "256Mi"}}), "see master.resources"),
         ("image", json!("registry.example/bitnami/redis:7.2.5"), "see image"),
     ] {
         let (mut namespace, _, mut set) = prepare_release("");
