@@ -195,7 +195,7 @@ impl fmt::Display for FixSideEffect {
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }
-            Self::DropsClients => formatter.write_str("backlogged clients are cut off"),
+            Self::DropsClients => formatter.write_str("lagging clients are cut off"),
             Self::RestartsSync { bytes_per_second, speed } => write!(
                 formatter,
                 "a replica may never finish its sync: above about {} of writes a second{}, it starts over",
