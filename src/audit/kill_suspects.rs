@@ -59,7 +59,7 @@ pub(super) fn add_suspects_to_oom_kills(incidents: &mut [Incident], workload: &M
 
 fn plan_search_for_large_keys(workload: &ManifestWorkload, pod: &str) -> Option<RecoveryStep> {
     let pod = ObjectRef::new("v1", "Pod", &workload.name().namespace, pod);
-    let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory());
+    let query = WorkloadQuery::without_diagnosis(&workload.workload, workload.object(), workload.inventory());
     let server =
         query.build_redis_cli_endpoint_for_server_in_pod(&pod, workload.workload.template.find(workload.object())?)?;
     let advice = "find its largest keys, and let clients read those in pages";

@@ -27,5 +27,5 @@ pub(crate) use self::cure::{ContainerCli, PasswordSource, RecoveryCommand, Recov
 pub(crate) use self::judge::diagnose_server_sets_by_main_workload;
 pub(crate) use self::last_words::KnownFailureMessage;
 pub(crate) use self::member::{HostPort, InstancePod, NodeTable, QueryOutcome, RedisInstance, RejectionReason};
-pub(crate) use self::shape::{DeclaredSetup, FrontProxy, persists_data_on_ephemeral_volume};
+pub(crate) use self::shape::{DeclaredSetup, FollowedHosts, FrontProxy, persists_data_on_ephemeral_volume};
 pub(crate) use self::verdict::{Diagnosis, ServerSetVerdict, ServingState};

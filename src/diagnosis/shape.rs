@@ -1,5 +1,7 @@
 //! The facts from a workload's manifests, against which the replies of its running servers are checked.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value};
 
 use super::named_hosts::list_hosts_in_scripts_and_settings;
@@ -82,6 +84,19 @@ pub(crate) struct FrontProxy {
     pub(super) blocking_network_policy: Option<ObjectRef>,
 }
 
+/// The hosts that the workloads of each namespace name as their master.
+pub(crate) struct FollowedHosts(BTreeMap<String, Vec<String>>);
+
+impl FollowedHosts {
+    pub(crate) fn of<'a>(workloads: impl Iterator<Item = &'a Workload>) -> Self {
+        let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for setup in workloads.map(DeclaredSetup::from_workload_without_related_objects) {
+            hosts.entry(setup.object.namespace).or_default().extend(setup.master_hosts);
+        }
+        Self(hosts)
+    }
+}
+
 impl DeclaredSetup {
     /// Reads the setup from the workload alone, without its Services, proxies or NetworkPolicies.
     pub(crate) fn from_workload_without_related_objects(workload: &Workload) -> Self {
@@ -133,6 +148,17 @@ impl DeclaredSetup {
         shape
     }
 
+    /// Reads the setup with only the Services that select the Pod template. Unlike `from_scene`, it scans no list.
+    pub(crate) fn with_selecting_services(scene: &Scene) -> Self {
+        let mut shape = Self::from_workload_without_related_objects(scene.workload());
+        shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
+        for service in scene.selecting_services() {
+            let Some(selector) = service["spec"]["selector"].as_object() else { continue };
+            shape.services.push(RedisService::from_service(scene, service, selector));
+        }
+        shape
+    }
+
     fn may_running_pods_have_label(&self, key: &str, value: &Value) -> bool {
         self.pod_labels.get(key) == Some(value)
             || value.as_str().is_some_and(|text| text.starts_with(&self.object.name))
@@ -153,20 +179,13 @@ impl DeclaredSetup {
         self.topology != Topology::Unknown && !self.is_follower && !takes_turns
     }
 
-    /// Returns true if one of this workload's servers may have a Redis replica, in the same workload or in one of
-    /// `other_workloads`.
-    pub(crate) fn may_own_servers_have_redis_replicas<'a>(
-        &self,
-        mut other_workloads: impl Iterator<Item = &'a Workload>,
-    ) -> bool {
-        let follows = |other: &Workload| {
-            other.object.namespace == self.object.namespace
-                && Self::from_workload_without_related_objects(other)
-                    .master_hosts
-                    .iter()
-                    .any(|host| self.is_dns_name_of_own_pod_or_service(host))
-        };
-        !self.is_follower && (self.replicas > Some(1) || self.watched_by.is_some() || other_workloads.any(follows))
+    /// Returns true if one of this workload's servers may have a Redis replica, in the same workload or in another.
+    pub(crate) fn may_own_servers_have_redis_replicas(&self, followed: &FollowedHosts) -> bool {
+        let mut hosts = followed.0.get(&self.object.namespace).into_iter().flatten();
+        !self.is_follower
+            && (self.replicas > Some(1)
+                || self.watched_by.is_some()
+                || hosts.any(|host| self.is_dns_name_of_own_pod_or_service(host)))
     }
 
     /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.

@@ -89,11 +89,11 @@ impl WorkloadQuery {
         Self::with_setup(&scene, inventory, DeclaredSetup::from_scene(&scene, inventory))
     }
 
-    /// Prepares a query whose answers are not diagnosed. That spares the search for Services and proxies.
+    /// Prepares a query whose answers are not diagnosed. That spares the scan of Services and the search for proxies.
     pub(crate) fn without_diagnosis(workload: &Workload, object: &Value, inventory: &dyn Inventory) -> Self {
         let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
         let scene = Scene::new(&context, workload, object, inventory);
-        Self::with_setup(&scene, inventory, DeclaredSetup::from_workload_without_related_objects(workload))
+        Self::with_setup(&scene, inventory, DeclaredSetup::with_selecting_services(&scene))
     }
 
     fn with_setup(scene: &Scene, inventory: &dyn Inventory, setup: DeclaredSetup) -> Self {

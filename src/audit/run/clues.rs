@@ -1,5 +1,6 @@
 //! Finds out why containers fail, from their logs, statuses and Events and from the workload's previous revision.
 
+use std::rc::Rc;
 use std::slice;
 
 use futures_util::{StreamExt as _, stream};
@@ -11,7 +12,8 @@ use crate::audit::pods::{ContainerExit, FailingContainer, PodState, RedisPodInde
 use crate::audit::revisions::{find_previous_revision, list_revisions, revision_kind_for_workload};
 use crate::cluster::{ClusterReader, LatestOrPreviousContainer, ReadError};
 use crate::diagnosis::{
-    CrashingContainer, Diagnosis, KnownFailureMessage, PreviousRevision, RecoveryCommand, RecoveryStep, ServingState,
+    CrashingContainer, Diagnosis, FollowedHosts, KnownFailureMessage, PreviousRevision, RecoveryCommand, RecoveryStep,
+    ServingState,
 };
 use crate::kubernetes::{ObjectRef, Search};
 use crate::live::WorkloadQuery;
@@ -46,9 +48,9 @@ pub(super) struct IncidentInvestigation<'a> {
 }
 
 /// The context that decides whether advice for one Pod is safe for the workload's other Pods.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct PeerContext<'a> {
-    workloads: &'a [ManifestWorkload<'a>],
+    followed: Rc<FollowedHosts>,
     pods: &'a RedisPodIndex,
     /// The diagnosis of the workload's servers as a group, if they were queried.
     verdict: Option<&'a Diagnosis>,
@@ -59,14 +61,16 @@ pub(super) fn list_incidents_to_investigate<'a>(
     histories: &'a mut [WorkloadHistory],
     pods: &'a RedisPodIndex,
 ) -> Vec<IncidentInvestigation<'a>> {
+    let followed = Rc::new(FollowedHosts::of(workloads.iter().map(|workload| &*workload.workload)));
     let mut investigations = Vec::new();
     for (workload, history) in workloads.iter().zip(histories) {
         let WorkloadHistory { incidents, verdict, .. } = history;
-        let surroundings = PeerContext { workloads, pods, verdict: verdict.as_ref().map(|verdict| &verdict.diagnosis) };
+        let verdict = verdict.as_ref().map(|verdict| &verdict.diagnosis);
+        let surroundings = PeerContext { followed: Rc::clone(&followed), pods, verdict };
         investigations.extend(
             incidents
                 .iter_mut()
-                .filter_map(|incident| IncidentInvestigation::for_failing_container(workload, incident, surroundings)),
+                .filter_map(|incident| IncidentInvestigation::for_failing_container(workload, incident, &surroundings)),
         );
     }
     investigations
@@ -102,7 +106,7 @@ impl<'a> IncidentInvestigation<'a> {
     fn for_failing_container(
         workload: &'a ManifestWorkload<'a>,
         incident: &'a mut Incident,
-        surroundings: PeerContext<'a>,
+        surroundings: &PeerContext<'a>,
     ) -> Option<Self> {
         let has_run = match incident.kind {
             IncidentKind::NotReady => {
@@ -127,7 +131,7 @@ impl<'a> IncidentInvestigation<'a> {
             containers.find(|container| may_run_redis(container) || incident.kind == IncidentKind::ProbeKilled)?;
         Some(Self {
             workload,
-            peer_context: surroundings,
+            peer_context: surroundings.clone(),
             incident,
             pod,
             container,
@@ -257,8 +261,8 @@ impl<'a> IncidentInvestigation<'a> {
     }
 
     fn build_crash_context(&self) -> CrashingContainer<'a> {
-        let (workload, PeerContext { workloads, pods, verdict }) = (self.workload, self.peer_context);
-        let query = WorkloadQuery::new(&workload.workload, workload.object(), workload.inventory());
+        let (workload, PeerContext { followed, pods, verdict }) = (self.workload, &self.peer_context);
+        let query = WorkloadQuery::without_diagnosis(&workload.workload, workload.object(), workload.inventory());
         let mut others = pods.list_pods_of_workload(&workload.workload.object);
         others.retain(|other| other.name != self.pod.name);
         let peer = others.first().filter(|_| others.iter().all(|other| other.unready_since.is_none()));
@@ -276,10 +280,7 @@ impl<'a> IncidentInvestigation<'a> {
             peer: peer
                 .zip(template)
                 .and_then(|(peer, template)| query.build_redis_cli_endpoint_for_server_in_pod(&peer.name, template)),
-            may_start_as_master: !has_master
-                && query
-                    .declared_setup
-                    .may_own_servers_have_redis_replicas(workloads.iter().map(|other| &*other.workload)),
+            may_start_as_master: !has_master && query.declared_setup.may_own_servers_have_redis_replicas(followed),
         }
     }
 
