@@ -134,9 +134,10 @@ impl FixSideEffect {
             }
             Self::CapsMemory => "the server can't grow beyond its new limit".to_owned(),
             Self::DropsSubscribers => "a slow subscriber is disconnected and loses messages".to_owned(),
+            Self::DropsClients => "slow clients are cut off".to_owned(),
             Self::RestartsSync { bytes_per_second, .. } => {
                 format!(
-                    "a replica can't finish its sync while clients write over about {} a second",
+                    "a replica can't sync above about {}/s of writes",
                     size::format_mb_rounded_up(*bytes_per_second)
                 )
             }
@@ -195,7 +196,7 @@ impl fmt::Display for FixSideEffect {
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }
-            Self::DropsClients => formatter.write_str("lagging clients are cut off"),
+            Self::DropsClients => formatter.write_str("clients with huge buffers are disconnected"),
             Self::RestartsSync { bytes_per_second, speed } => write!(
                 formatter,
                 "a replica may never finish its sync: above about {} of writes a second{}, it starts over",

@@ -59,7 +59,7 @@ fn output_buffer_limit_costs_mention_dropped_subscribers_and_replicas() {
     assert_said(&read("buffers"), "resilient", ["is disconnected and loses messages"; 2]);
     assert!(!run(&["fix", "--new"], &read("buffers"), "resilient").contains("its sync"), "it has no replica");
     let replica = read("buffers").replace("args: [", "args: [--replicaof, master, '6379', ");
-    assert_said(&replica, "resilient", ["a replica may never finish its sync", "a replica can't finish its sync"]);
+    assert_said(&replica, "resilient", ["a replica may never finish its sync", "a replica can't sync above"]);
     let said = run(&["fix", "--new"], &replica.replace("limits: {", "limits: {cpu: 100m, "), "resilient");
     assert!(said.contains("of writes a second at the CPU limit 100m, it starts over"), "{said}");
 }
