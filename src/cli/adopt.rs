@@ -18,10 +18,10 @@ use super::progress::{self, ProgressGuard};
 use crate::adopt::{AdoptCommand, AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::impact::NamespaceMode;
-use crate::kubernetes::{quote_for_shell, to_printable_line};
+use crate::kubernetes::{Kind, quote_for_shell, to_printable_line};
 use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
 use crate::manifests::ManifestWorkload;
-use crate::policy::{MemorySize, Mode};
+use crate::policy::{MemorySize, Mode, WebhookNamespaceSelectors};
 use crate::report::{Format, Page};
 
 /// The arguments.
@@ -161,7 +161,12 @@ impl Adopt {
         }
         let mut enforced: BTreeSet<String> =
             workloads.iter().map(|workload| workload.name().namespace.clone()).collect();
-        enforced.retain(|name| NamespaceMode::find_mode(&policies, installed.as_ref(), name) == Some(Mode::Enforce));
+        let reach =
+            WebhookNamespaceSelectors::from_webhook_configurations(set.objects_of_kind(Kind::MUTATING_WEBHOOKS.name));
+        enforced.retain(|name| {
+            reach.explain_why_webhook_skips_namespace(&policies, name).is_none()
+                && NamespaceMode::find_mode(&policies, installed.as_ref(), name) == Some(Mode::Enforce)
+        });
         let options = PlanOptions {
             allows_eviction: self.allow_eviction,
             memory: self.memory.map(MemorySize::bytes),

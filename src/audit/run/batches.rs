@@ -47,6 +47,9 @@ pub(crate) struct AuditRun<'a> {
 impl AuditRun<'_> {
     /// Returns true if the webhook patches the rollouts of a namespace; `None` if a dump does not show that.
     fn is_enforced_in(&self, namespace: &str) -> Option<bool> {
+        if self.reach.explain_why_webhook_skips_namespace(self.policies, namespace).is_some() {
+            return Some(false);
+        }
         match NamespaceMode::find_mode(self.policies, self.installed, namespace) {
             None if self.session.is_none() => None,
             mode => Some(mode == Some(Mode::Enforce)),
