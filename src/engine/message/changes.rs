@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::warning::{object_name_or_kind, pack_items_into_warnings};
+use super::warning::{MAX_WARNING_LENGTH, object_name_or_kind, pack_items_into_warnings};
 use crate::kubernetes::{ObjectRef, Pointer, scalar_to_string};
 use crate::rules::maxmemory::size;
 use crate::rules::{Edit, Finding, OutputBufferClass, ViolationRemark};
@@ -37,7 +37,12 @@ pub(crate) fn format_fix_summary(
     }
     let name = object_name_or_kind(target);
     let mut warnings = pack_items_into_warnings(&format!("Plimsoll changed {name}"), items, ", ", "");
-    warnings.extend(pack_items_into_warnings(&format!("cost: {name}"), costs, "; ", ""));
+    let ending = format!("; cost: {}", costs.join("; "));
+    match warnings.as_mut_slice() {
+        // Changes that spill over leave room for their costs.
+        [_, .., last] if !costs.is_empty() && last.len() + ending.len() <= MAX_WARNING_LENGTH => last.push_str(&ending),
+        _ => warnings.extend(pack_items_into_warnings(&format!("cost: {name}"), costs, "; ", "")),
+    }
     warnings
 }
 
