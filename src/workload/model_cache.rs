@@ -23,7 +23,7 @@ const MAX_MODELS_PER_OBJECT: usize = 8;
 #[derive(Debug, Default)]
 pub struct ModelCache {
     entries: Mutex<CacheEntries>,
-    scripts: ScriptCache,
+    pub(super) scripts: ScriptCache,
 }
 
 #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ use super::image_alias::{ImageAliases, read_model_with_image_aliases};
 use super::model::Workload;
 use super::model_cache::ModelCache;
 use super::reading::Reading;
+use super::start::script_cache::ScriptCache;
 use crate::budget::Budget;
 use crate::kubernetes::{Inventory, Lookup, Search, Seen, SharedList};
 
@@ -69,6 +70,10 @@ impl<'a> Surroundings<'a> {
             }
             None => self.read_model_without_image_aliases(object),
         }
+    }
+
+    pub(super) fn script_cache(&self) -> Option<&'a ScriptCache> {
+        self.cache.map(|cache| &cache.scripts)
     }
 
     fn read_model_without_image_aliases(&self, object: &Arc<Value>) -> Reading {

@@ -86,7 +86,7 @@ impl SceneRule for FileMissing {
         if !scene.is_pod_template_complete() || (is_admission && !variants.any(StartVariant::has_unread_config_file)) {
             return;
         }
-        for file in find_first_missing_file_per_container(workload, scene.object(), scene.inventory()) {
+        for file in find_first_missing_file_per_container(workload, scene.object(), scene.surroundings()) {
             if is_admission && !is_config_file_that_stops_server(&file) {
                 continue;
             }
@@ -125,7 +125,7 @@ fn is_proved_by_request(scene: &Scene, file: &MissingFile) -> bool {
             _ => true,
         };
     may_wait
-        || find_first_missing_file_per_container(workload, object, &Snapshot::new())
+        || find_first_missing_file_per_container(workload, object, scene.surroundings().with(&Snapshot::new()))
             .iter()
             .any(|alone| alone.container == file.container && alone.path == file.path)
 }

@@ -104,6 +104,11 @@ impl<'a> Scene<'a> {
         Self { peers: surroundings.with(self.inventory).with_image_aliases(None), ..self }
     }
 
+    /// Returns the inventory with the caches of models and scripts.
+    pub(crate) fn surroundings(&self) -> Surroundings<'a> {
+        self.peers
+    }
+
     /// Marks the scene's workload as a component of an operator's custom resource.
     pub(crate) fn with_operator_component(self, component: &'a Component) -> Self {
         Self { component: Some(component), ..self }

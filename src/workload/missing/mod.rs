@@ -23,7 +23,8 @@ use super::start::Startup;
 use super::start::pod::PodContext;
 use super::start::prepared::PodAfterInit;
 use super::start::way::StartCommand;
-use crate::kubernetes::{Inventory, LookupRecorder, ObjectRef, Place, array_at, strings_at, text_at};
+use super::surroundings::Surroundings;
+use crate::kubernetes::{LookupRecorder, ObjectRef, Place, array_at, strings_at, text_at};
 use crate::redis::{Applied, HardenedImage, Loaded, Stage};
 
 const TLS_FILES: [&str; 4] = ["tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-dh-params-file"];
@@ -54,10 +55,10 @@ pub(crate) enum NeededBy {
 pub(crate) fn find_first_missing_file_per_container(
     workload: &Workload,
     object: &Value,
-    inventory: &dyn Inventory,
+    surroundings: Surroundings,
 ) -> Vec<MissingFile> {
-    let recorder = LookupRecorder::new(inventory);
-    let Some(pod) = PodContext::from_workload_object(object, &recorder, None)
+    let recorder = LookupRecorder::new(surroundings.inventory);
+    let Some(pod) = PodContext::from_workload_object(object, &recorder, surroundings.script_cache())
         .filter(|pod| !pod.has_injector_annotation_other_than_service_mesh())
     else {
         return Vec::new();
