@@ -101,8 +101,9 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
         "{warnings:#?}"
     );
     let rest = "maxmemory-clients 380mb (total-buffer-not-sized), readinessProbe timeout 5s (probe-timeout-short)";
-    assert_eq!(warnings[1], format!("Plimsoll changed pages: {rest}"));
-    assert!(warnings[2].starts_with("cost: pages: ") && warnings[2].contains("evicts any key"), "{warnings:#?}");
+    let (changes, costs) = warnings[1].split_once("; cost: ").unwrap();
+    assert_eq!(changes, format!("Plimsoll changed pages: {rest}"));
+    assert!(costs.contains("evicts any key") && !warnings[2].contains("cost"), "{warnings:#?}");
     let buffer = "client-output-buffer-limit replica 256mb (replica-buffer-not-sized)";
     assert!(!warnings.concat().replace(buffer, "").contains("replica"), "{warnings:#?}");
 }
