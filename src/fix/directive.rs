@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use super::round::{FixRound, ObjectAfterFix, PendingFileFix, list_referenced_config_maps};
 use super::words::{append_line, are_directive_values_equivalent, replace_directive_value};
-use crate::kubernetes::{Inventory, Layered, ObjectRef, Place, Pointer, array_at, scalar_to_string};
-use crate::manifests::{DocumentId, ManifestWorkload};
+use crate::kubernetes::{Layered, ObjectRef, Place, Pointer, array_at, scalar_to_string};
+use crate::manifests::{DocumentId, ManifestWorkload, with_shared_models};
 use crate::rules::Edit;
-use crate::workload::{Container, Delivery, Fact, Setting, Surroundings, Workload};
+use crate::workload::{Container, Delivery, Fact, Setting, Workload};
 
 /// The maximum number of edits that are tried for one directive. Each attempt parses the workload again.
 const MAX_ATTEMPTS: usize = 16;
@@ -179,8 +179,7 @@ impl DirectiveWriter<'_> {
             self.round.set.find_document_id_for_workload(workload, workload.name()) == Some(edited.document);
         let object = if is_edited { &edited.object } else { workload.object() };
         let inventory = Layered::with(workload.inventory(), Arc::clone(&edited.object));
-        let surroundings = Surroundings::from(&inventory as &dyn Inventory);
-        surroundings.with_image_aliases(self.round.policies.image_aliases()).read_workload(object)
+        with_shared_models(&inventory).with_image_aliases(self.round.policies.image_aliases()).read_workload(object)
     }
 
     /// Returns true if, in `model`, each server of `workload` either keeps its value of the directive or gets the value

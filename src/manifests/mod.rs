@@ -95,7 +95,7 @@ pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
 pub(crate) use self::unseen::UnseenClusterObjects;
 pub(crate) use self::workload::{
     ManifestWorkload, judge_workloads, locate_places_in_manifests, locate_single_line_values_in_plain_files,
-    report_namespace_labels_missing_for_workloads,
+    report_namespace_labels_missing_for_workloads, with_shared_models,
 };
 pub(crate) use self::wrong_types::report_non_strings_in_string_fields;
 

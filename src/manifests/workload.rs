@@ -32,6 +32,13 @@ use crate::yaml::{Diagnostic, Location};
 
 /// The models that judging reads. All workloads share them, because neighbours and rounds of fixes read the same ones.
 static MODELS: LazyLock<ModelCache> = LazyLock::new(ModelCache::default);
+/// The most workloads that are read through [`MODELS`]. More would push each other out before they are read again.
+const MAX_CACHED_READS: usize = 100;
+
+/// Returns `inventory` with the cache of models that all workloads share.
+pub(crate) fn with_shared_models(inventory: &dyn Inventory) -> Surroundings<'_> {
+    Surroundings::new(inventory, LazyLock::force(&MODELS))
+}
 
 /// A Redis workload among the manifests, or a component that an operator creates from a custom resource among them.
 pub(crate) struct ManifestWorkload<'a> {
@@ -61,8 +68,10 @@ impl ManifestSet {
         candidates: &[&'a ManifestDocument],
         policies: Option<&Policies>,
     ) -> Vec<ManifestWorkload<'a>> {
-        let read =
-            map_in_parallel(candidates, |document| ManifestWorkload::read_from_document(self, document, policies));
+        let is_cached = candidates.len() <= MAX_CACHED_READS;
+        let read = map_in_parallel(candidates, |document| {
+            ManifestWorkload::read_from_document(self, document, policies, is_cached)
+        });
         let mut workloads: Vec<ManifestWorkload> = read.into_iter().flatten().collect();
         link_workloads_to_their_sentinels(&mut workloads);
         workloads
@@ -122,10 +131,13 @@ impl<'a> ManifestWorkload<'a> {
         set: &'a ManifestSet,
         document: &'a ManifestDocument,
         policies: Option<&Policies>,
+        is_cached: bool,
     ) -> Vec<Self> {
         let (object, inventory) = (document.load_object(), NearestFileInventory::new(set, document));
         let aliases = policies.and_then(Policies::image_aliases);
-        let surroundings = Surroundings::from(&inventory as &dyn Inventory).with_image_aliases(aliases);
+        let surroundings =
+            if is_cached { with_shared_models(&inventory) } else { Surroundings::from(&inventory as &dyn Inventory) };
+        let surroundings = surroundings.with_image_aliases(aliases);
         let new = |workload, part| Self {
             workload: Box::new(workload),
             owner_relation: OwnerRelation::NoOwner,

@@ -27,12 +27,14 @@ pub(crate) fn judge_manifest_change(
         None => ComponentModel::from_plain_workload(Arc::new(changed.workload.clone())),
     };
     let policy = component_model.policy(policies, changed.resource);
+    let surroundings =
+        changed.provenance.models.map_or(inventory.into(), |models| Surroundings::new(inventory, models));
     let assessor = Assessor {
         policy: Some(policy),
         door: Door::Files,
         scope: Scope::Changes,
         history: History { comparison_base: ComparisonBase::Given(before), ..History::running() },
-        ..Assessor::new(policies, Surroundings::from(inventory))
+        ..Assessor::new(policies, surroundings)
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;
     let mut findings = Vec::new();
