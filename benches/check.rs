@@ -101,7 +101,7 @@ fn measure_growth(output: &mut impl Write) -> io::Result<()> {
     let (builds, mut comparisons) = (Build::all(), String::new());
     for (work, words) in [
         ("`check`", "check --no-exit-codes"),
-        ("`fix --diff`", "fix --diff"),
+        ("`fix --diff --new`", "fix --diff --new"),
         ("`audit --from-dump`", "audit --no-exit-codes -A --from-dump"),
         ("`policy impact`", "policy impact production"),
     ] {

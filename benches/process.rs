@@ -125,18 +125,26 @@ pub(crate) fn run_fastest(commands: &mut [Command], runs: u32) -> io::Result<Vec
 }
 
 fn run_once(command: &mut Command) -> io::Result<Run> {
-    let began = Instant::now();
+    let (began, spent) = (Instant::now(), cpu_time_of_ended_children());
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     let process = Process { id: child.id() };
-    let (mut processor, mut memory) = (Duration::ZERO, 0);
+    let mut memory = 0;
     while child.try_wait()?.is_none() {
-        processor = process.cpu_time().max(processor);
         memory = process.peak_memory().max(memory);
         std::thread::park_timeout(Duration::from_millis(10));
     }
     let status = child.wait()?;
-    assert!(status.success(), "{status}");
-    Ok(Run { wall: began.elapsed(), processor, memory })
+    // `fix --diff` exits with 1 if it has a change to show.
+    let has_diff = status.code() == Some(1) && command.get_args().any(|word| word == "--diff");
+    assert!(status.success() || has_diff, "{status}");
+    Ok(Run { wall: began.elapsed(), processor: cpu_time_of_ended_children().saturating_sub(spent), memory })
+}
+
+/// Unlike a sample of a running child, this includes its last moments, which are much of a short run.
+fn cpu_time_of_ended_children() -> Duration {
+    let Some(fields) = fields(std::process::id()) else { return Duration::ZERO };
+    // cutime and cstime: fields 16 and 17.
+    TICK * fields[13..=14].iter().filter_map(|field| field.parse::<u32>().ok()).sum::<u32>()
 }
 
 /// What follows the command's name in /proc/ID/stat: state, parent, ….
