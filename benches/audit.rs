@@ -71,8 +71,10 @@ impl Cluster {
             namespace
         });
         writeln!(io::stdout(), "{}", crowd::HEADING)?;
-        // No Pod runs, so `adopt` tries each rollout, but queries no server.
-        for (work, words) in [("`audit`", AUDIT), ("`adopt`, its plan", "adopt")] {
+        // No Pod runs, so no server is queried. But `--live` diagnoses each set, and `adopt` tries each rollout.
+        for (work, words) in
+            [("`audit`", AUDIT), ("`audit --live`", "audit --no-exit-codes --live"), ("`adopt`, its plan", "adopt")]
+        {
             let [mut few, mut many] = namespaces.each_ref().map(|namespace| {
                 let scope = ["-n", namespace.as_str()];
                 builds.iter().map(|build| self.build_command(build, words, &scope)).collect::<Vec<Command>>()

@@ -152,11 +152,12 @@ fn has_fewer_masters_than_cluster_size(nodes: &[&RedisInstance]) -> bool {
     nodes.iter().all(|node| cluster_info_number_or_zero(node, "cluster_size") > masters)
 }
 
-/// Returns true if `node`, which is not in `set`, may be a master of that Cluster that has lost its nodes.conf.
-pub(super) fn may_be_lost_master_of(set: &ServerSet, node: &RedisInstance) -> bool {
-    node.info_number("cluster_enabled") == 1
-        && knows_no_other_node(node)
-        && has_fewer_masters_than_cluster_size(&set.servers)
+/// Lists the `nodes` that may be masters of this Cluster which have lost their nodes.conf.
+pub(super) fn list_possible_lost_masters<'a>(set: &ServerSet, nodes: &[&'a RedisInstance]) -> Vec<&'a RedisInstance> {
+    if !has_fewer_masters_than_cluster_size(&set.servers) {
+        return Vec::new();
+    }
+    nodes.iter().copied().filter(|node| node.info_number("cluster_enabled") == 1 && knows_no_other_node(node)).collect()
 }
 
 /// Diagnoses a master that lost its nodes.conf and came back as a new node. If the address is unchanged, Redis never

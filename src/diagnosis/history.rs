@@ -44,16 +44,9 @@ pub(super) fn compare_data_with_master(server: &RedisInstance, master: &RedisIns
 }
 
 /// Returns true if two servers share a current or previous replication ID.
-pub(super) fn have_common_history(first: &RedisInstance, second: &RedisInstance) -> bool {
-    let ids = list_current_and_previous_replication_ids(first);
-    list_current_and_previous_replication_ids(second).iter().any(|id| ids.contains(id))
-}
-
-/// Lists a server's current and previous replication IDs. An ID of all zeros means unset, and is left out.
-fn list_current_and_previous_replication_ids(server: &RedisInstance) -> Vec<&str> {
-    let mut ids = vec![server.info_text("master_replid"), server.info_text("master_replid2")];
-    ids.retain(|id| id.bytes().any(|digit| digit != b'0'));
-    ids
+fn have_common_history(first: &RedisInstance, second: &RedisInstance) -> bool {
+    let ids = first.list_replication_ids();
+    second.list_replication_ids().iter().any(|id| ids.contains(id))
 }
 
 pub(super) fn have_same_replication_id(servers: &[&RedisInstance]) -> bool {

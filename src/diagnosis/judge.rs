@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::have_common_history;
+use super::grouping::group_into_server_sets;
 use super::member::{QueryOutcome, RedisInstance, format_instance_names};
-use super::sets::{ServerSet, group_into_server_sets};
+use super::server_index::{ServerIndex, ServerKey};
+use super::sets::ServerSet;
 use super::verdict::{Diagnosis, ServerSetVerdict, ServingState};
 use super::{cluster, replication, sentinels, server, services};
 use crate::kubernetes::ObjectRef;
@@ -22,6 +23,7 @@ pub(crate) fn diagnose_server_sets_by_main_workload(
         by_namespace.entry(&instance.declared_setup.object.namespace).or_default().push(instance);
     }
     let bare_masters: Vec<&RedisInstance> = instances.iter().filter(|instance| is_bare_master(instance)).collect();
+    let bare_index = ServerIndex::new(&bare_masters);
     let mut verdicts: BTreeMap<ObjectRef, ServerSetVerdict> = BTreeMap::new();
     for set in by_namespace.values().flat_map(|instances| group_into_server_sets(instances)) {
         let lead = set.servers_and_sentinels().min_by_key(|instance| {
@@ -34,7 +36,7 @@ pub(crate) fn diagnose_server_sets_by_main_workload(
         let Some(workload) = lead.map(|lead| lead.declared_setup.object.clone()) else { continue };
         let mut diagnosis = find_worst_diagnosis_of_server_set(&set);
         if diagnosis.state == ServingState::Serving {
-            diagnosis = diagnose_possible_split(&set, &bare_masters).unwrap_or(diagnosis);
+            diagnosis = diagnose_possible_split(&set, &bare_masters, &bare_index).unwrap_or(diagnosis);
         }
         if let Some(verdict) = verdicts.get_mut(&workload) {
             verdict.replace_diagnosis_if_worse(&diagnosis);
@@ -56,25 +58,26 @@ fn is_bare_master(instance: &RedisInstance) -> bool {
 
 /// Diagnoses a set of bare addresses from which another master may have split off. That is no proved outage: only a
 /// workload tells a split from servers that were parted on purpose.
-fn diagnose_possible_split(set: &ServerSet, bare_masters: &[&RedisInstance]) -> Option<Diagnosis> {
+fn diagnose_possible_split<'a>(
+    set: &ServerSet<'a>,
+    bare_masters: &[&'a RedisInstance],
+    index: &ServerIndex<'a>,
+) -> Option<Diagnosis> {
     let own = set.servers.iter().copied().find(|server| is_bare_master(server))?;
-    for &other in bare_masters {
-        if set.servers.iter().any(|server| server.info_text("run_id") == other.info_text("run_id")) {
-            continue;
-        }
-        let may_have_split = if own.info_number("cluster_enabled") == 1 {
-            cluster::may_be_lost_master_of(set, other)
-        } else {
-            have_common_history(own, other)
-        };
-        if may_have_split {
-            return Some(Diagnosis::unknown(format!(
-                "{} may have split from {}; if they belong together, name their workload: NAMESPACE/NAME=HOST:PORT",
-                other.name, own.name
-            )));
-        }
-    }
-    None
+    let suspects = if own.info_number("cluster_enabled") == 1 {
+        cluster::list_possible_lost_masters(set, bare_masters)
+    } else {
+        let related = index.find(own.list_replication_ids().into_iter().map(ServerKey::ReplicationId));
+        related.into_iter().filter_map(|position| bare_masters.get(position).copied()).collect()
+    };
+    let is_in_set = |other: &RedisInstance| {
+        set.servers.iter().any(|server| server.info_text("run_id") == other.info_text("run_id"))
+    };
+    let other = suspects.into_iter().find(|other| !is_in_set(other))?;
+    Some(Diagnosis::unknown(format!(
+        "{} may have split from {}; if they belong together, name their workload: NAMESPACE/NAME=HOST:PORT",
+        other.name, own.name
+    )))
 }
 
 /// Returns the worst diagnosis of a set. Among equally bad diagnoses the first wins, so causes are checked before

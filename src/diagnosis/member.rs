@@ -73,7 +73,7 @@ pub(crate) struct InstancePod {
 }
 
 /// A host and a port. A host from a server's reply has been validated, so it is safe to print.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct HostPort {
     pub(super) host: String,
     pub(super) port: u16,
@@ -200,6 +200,13 @@ impl RedisInstance {
                 && history == upstream_server.info_text("master_replid"))
     }
 
+    /// Lists the current and the previous replication ID. An ID of all zeros means unset, and is left out.
+    pub(super) fn list_replication_ids(&self) -> Vec<&str> {
+        let mut ids = vec![self.info_text("master_replid"), self.info_text("master_replid2")];
+        ids.retain(|id| id.bytes().any(|digit| digit != b'0'));
+        ids
+    }
+
     /// Sums a keyspace counter of `INFO`, `keys` or `expires`, over all of the server's databases.
     pub(super) fn sum_keyspace_counter_over_databases(&self, counter_name: &str) -> u64 {
         let mut sum: u64 = 0;
@@ -225,7 +232,7 @@ impl RedisInstance {
         self.announced.text(directive)?.parse().ok().filter(|port| *port > 0)
     }
 
-    fn address_ignoring_announce_directives(&self) -> Option<HostPort> {
+    pub(super) fn address_ignoring_announce_directives(&self) -> Option<HostPort> {
         let ServerEndpoint { host, port, .. } = &self.endpoint;
         let host = match &self.pod {
             Some(pod) => pod.ip.as_str(),

@@ -1,12 +1,13 @@
 //! Diagnoses whether running Redis servers can serve clients. For an outage, it finds the cause and a recovery step.
 //!
-//! `member` holds the replies of one server, `sets` groups the servers that share data, and `judge` gives each set a
+//! `member` holds the replies of one server, `grouping` finds the servers that share data, and `judge` gives each set a
 //! verdict. `last_words` diagnoses a crashed server from its log. `cure` describes a recovery step as data, which
 //! `report` formats as command lines.
 
 mod cluster;
 mod crash;
 mod cure;
+mod grouping;
 mod history;
 mod judge;
 mod last_words;
@@ -15,6 +16,7 @@ mod named_hosts;
 mod replication;
 mod sentinels;
 mod server;
+mod server_index;
 mod services;
 mod sets;
 mod shape;

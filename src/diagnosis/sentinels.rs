@@ -212,11 +212,7 @@ fn advise_pointing_sentinels_at_unmonitored_master(
     set: &ServerSet,
     view: SentinelViewOfMaster,
 ) -> Option<RecoveryStep> {
-    let mut masters = set.unmonitored_masters.clone();
-    if masters.iter().any(|master| master.info_number("connected_slaves") > 0) {
-        masters.retain(|master| master.info_number("connected_slaves") > 0);
-    }
-    let (candidates, address) = match masters.as_slice() {
+    let (candidates, address) = match &*set.unmonitored_masters {
         [] => return None,
         [only] => (
             format!("the master {} of {}; if it is theirs", only.name, only.declared_setup.object),

@@ -1,6 +1,6 @@
 //! The facts from a workload's manifests, against which the replies of its running servers are checked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
@@ -84,17 +84,29 @@ pub(crate) struct FrontProxy {
     pub(super) blocking_network_policy: Option<ObjectRef>,
 }
 
-/// The hosts that the workloads of each namespace name as their master.
-pub(crate) struct FollowedHosts(BTreeMap<String, Vec<String>>);
+/// The hosts that workloads name as their master, by the namespace and by each name in the host.
+pub(crate) struct FollowedHosts(BTreeMap<(String, String), BTreeSet<String>>);
 
 impl FollowedHosts {
     pub(crate) fn of<'a>(workloads: impl Iterator<Item = &'a Workload>) -> Self {
-        let mut hosts: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut hosts: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
         for setup in workloads.map(DeclaredSetup::from_workload_without_related_objects) {
-            hosts.entry(setup.object.namespace).or_default().extend(setup.master_hosts);
+            for host in &setup.master_hosts {
+                for name in list_names_in_host(host) {
+                    hosts.entry((setup.object.namespace.clone(), name.to_owned())).or_default().insert(host.clone());
+                }
+            }
         }
         Self(hosts)
     }
+}
+
+/// Lists the Service and the StatefulSet that a DNS name may belong to: `cart-0` and `cart` for `cart-0.cart.shop`.
+pub(super) fn list_names_in_host(host: &str) -> Vec<&str> {
+    let first = host.split('.').next().unwrap_or_default();
+    let mut names = vec![first];
+    names.extend(first.rsplit_once('-').filter(|(_, ordinal)| ordinal.parse::<u32>().is_ok()).map(|(set, _)| set));
+    names
 }
 
 impl DeclaredSetup {
@@ -139,16 +151,14 @@ impl DeclaredSetup {
         shape.blocking_network_policy = containers
             .find_map(|container| scene.find_policy_blocking_all_ingress(scene.pod_labels(), Some(container)))
             .map(ObjectRef::of);
-        for service in scene.list_in_own_namespace(&Kind::SERVICE).unwrap_or_default() {
+        for service in scene.list_services_for_running_pods() {
             let Some(selector) = service["spec"]["selector"].as_object() else { continue };
-            if selector.iter().any(|(key, value)| shape.may_running_pods_have_label(key, value)) {
-                shape.services.push(RedisService::from_service(scene, service, selector));
-            }
+            shape.services.push(RedisService::from_service(scene, service, selector));
         }
         shape
     }
 
-    /// Reads the setup with only the Services that select the Pod template. Unlike `from_scene`, it scans no list.
+    /// Reads the setup with only the Services that select the Pod template.
     pub(crate) fn with_selecting_services(scene: &Scene) -> Self {
         let mut shape = Self::from_workload_without_related_objects(scene.workload());
         shape.pod_labels = scene.pod_labels().cloned().unwrap_or_default();
@@ -157,11 +167,6 @@ impl DeclaredSetup {
             shape.services.push(RedisService::from_service(scene, service, selector));
         }
         shape
-    }
-
-    fn may_running_pods_have_label(&self, key: &str, value: &Value) -> bool {
-        self.pod_labels.get(key) == Some(value)
-            || value.as_str().is_some_and(|text| text.starts_with(&self.object.name))
     }
 
     pub(crate) fn is_operator_managed(&self) -> bool {
@@ -181,11 +186,19 @@ impl DeclaredSetup {
 
     /// Returns true if one of this workload's servers may have a Redis replica, in the same workload or in another.
     pub(crate) fn may_own_servers_have_redis_replicas(&self, followed: &FollowedHosts) -> bool {
-        let mut hosts = followed.0.get(&self.object.namespace).into_iter().flatten();
+        let find = |name: &str| followed.0.get(&(self.object.namespace.clone(), name.to_owned()));
+        let mut hosts = self.list_own_names().into_iter().filter_map(find).flatten();
         !self.is_follower
             && (self.replicas > Some(1)
                 || self.watched_by.is_some()
                 || hosts.any(|host| self.is_dns_name_of_own_pod_or_service(host)))
+    }
+
+    /// Lists the names of the workload and of its Services. Each of its DNS names has one: see [`list_names_in_host`].
+    pub(super) fn list_own_names(&self) -> Vec<&str> {
+        let mut names = vec![self.object.name.as_str()];
+        names.extend(self.services.iter().map(|service| service.object.name.as_str()));
+        names
     }
 
     /// Returns true if `host` is the DNS name of one of this workload's Services or Pods.
@@ -310,4 +323,49 @@ pub(crate) fn persists_data_on_ephemeral_volume(server: &Container) -> bool {
 fn find_data_volume_if_persistence_is_enabled(server: &Container) -> Option<&VolumeSource> {
     server.config.as_ref()?.persistence.value().filter(|persistence| **persistence != Persistence::None)?;
     Some(&server.storage.as_ref()?.volume.value()?.source)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::kubernetes::{POD_NAME, Snapshot};
+    use crate::rules::{Context, Derivation, Door, Lifecycle};
+
+    #[test]
+    fn a_neighbour_with_one_shared_label_lends_no_service() {
+        let labels = json!({"name": "redis", "instance": "cart"});
+        let pod =
+            json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "a", "image": "redis:7.4"}]}});
+        let cart = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "cart", "namespace": "shop"},
+            "spec": {"template": pod}});
+        for (name, selector, is_own) in [
+            ("any", labels.clone(), true),
+            ("any", json!({"name": "redis", "instance": "cart", "role": "master"}), true),
+            ("any", json!({POD_NAME: "cart-1"}), true),
+            ("cart-rw", json!({"instance": "cart", "writable": "yes"}), true),
+            ("cart", json!({"name": "redis", "instance": "old"}), true),
+            ("wiki", json!({"name": "redis", "instance": "wiki"}), false),
+            ("wiki", json!({"name": "redis", "instance": "wiki", "role": "master"}), false),
+            ("cart-old", json!({"name": "redis", "instance": "cart-old"}), false),
+            ("cart2", json!({POD_NAME: "cart2-0"}), false),
+        ] {
+            let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "namespace": "shop"},
+                "spec": {"selector": selector}});
+            let inventory = Snapshot::complete([&Arc::new(service)]);
+            let workload = Workload::read(&cart, &inventory).unwrap();
+            let context = Context::new(Door::Cluster, Lifecycle::MayHoldData, Derivation::default());
+            let setup = DeclaredSetup::from_scene(&Scene::new(&context, &workload, &cart, &inventory), &inventory);
+            assert_eq!(setup.services.len(), usize::from(is_own), "{name}: {selector}");
+        }
+    }
+
+    #[test]
+    fn a_host_names_a_service_or_a_pod_of_a_stateful_set() {
+        assert_eq!(list_names_in_host("cart-0.cart-headless.shop.svc"), ["cart-0", "cart"]);
+        assert_eq!(list_names_in_host("cart-master.shop"), ["cart-master"]);
+    }
 }

@@ -10,7 +10,8 @@ use super::clients::NamedClient;
 use super::fields::{array_at, text_at};
 use super::json;
 use super::search::{
-    Alternatives, Key, POD_NAME, Search, TEMPLATE_LABELS, hash_required_label, is_plain, read_labels, read_selector,
+    Alternatives, Key, POD_NAME, Search, TEMPLATE_LABELS, hash_fixed_label, hash_required_label, is_plain, read_labels,
+    read_selector,
 };
 use super::shared_list::SharedList;
 
@@ -29,6 +30,7 @@ impl ListIndex {
         let mut selectors: Vec<(usize, Vec<Alternatives>)> = Vec::new();
         for object in objects {
             selectors.extend(read_selector_of_object(&object).map(|conditions| (index.count, conditions)));
+            selectors.extend(read_selector_without_role(&object).map(|conditions| (index.count, conditions)));
             index.add_object(&object);
         }
         let mut uses: HashMap<u64, usize> = HashMap::new();
@@ -160,6 +162,13 @@ fn read_selector_of_object(object: &Value) -> Option<Vec<Alternatives>> {
     }
 }
 
+/// Returns the other conditions of a Service that selects a role; `None` for any other object.
+fn read_selector_without_role(object: &Value) -> Option<Vec<Alternatives>> {
+    let selector = object["spec"]["selector"].as_object().filter(|_| object["kind"] == "Service")?;
+    let conditions = read_labels(Some(selector), hash_fixed_label);
+    (1..selector.len()).contains(&conditions.len()).then_some(conditions)
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -197,6 +206,16 @@ mod tests {
         assert_eq!(services.find(&Search::named_after("r1")), [1, 102]);
         assert_eq!(services.find(&Search::named_after("")).len(), 104);
         assert_eq!(services.find(&Search::stating(["10.0.0.1"])), [100, 101, 102, 103]);
+    }
+
+    #[test]
+    fn finds_a_service_whose_rarest_label_is_a_role() {
+        let more = [7, 8].map(|number| {
+            json!({"selector": {"app": "redis", "instance": format!("r{number}"), format!("role-{number}"): "master"}})
+        });
+        let services = index("Service", |labels| json!({"selector": labels}), &more);
+        assert_eq!(services.find(&selecting(7)), [7]);
+        assert_eq!(services.find(&Search::selecting_with_role(labels(7).as_object())), [100]);
     }
 
     #[test]

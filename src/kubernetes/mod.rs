@@ -36,6 +36,7 @@ mod proxy;
 mod quantity;
 mod recorder;
 mod redis_words;
+mod role_labels;
 mod search;
 mod secret;
 mod selected_workloads;
@@ -98,6 +99,7 @@ pub(crate) use self::redis_words::{
     may_be_exposed_outside_cluster,
 };
 #[doc(hidden)]
+pub(crate) use self::role_labels::{ROLE_WORDS, is_fixed_label, may_controller_set_label};
 pub use self::search::Search;
 pub(crate) use self::search::{POD_INDEX, POD_NAME};
 pub(crate) use self::secret::{ChangedKey, list_changed_secret_keys, list_secret_texts};

@@ -11,6 +11,7 @@ use super::json;
 use super::kinds::Kind;
 use super::lookup::Lookup;
 use super::object::ObjectRef;
+use super::role_labels::is_fixed_label;
 
 /// The label with a Pod's name, which the StatefulSet controller adds. A Service can select one Pod by it or by
 /// `POD_INDEX`.
@@ -34,6 +35,8 @@ pub(super) enum Key<'a> {
     Has(&'a str, &'a str),
     /// A label that the object's selector requires.
     Selects(&'a str, &'a str),
+    /// A label that a Service's selector requires beside a role, or beside another label that a controller sets.
+    SelectsWithRole(&'a str, &'a str),
     /// A beginning of the name of the one Pod that a Service selects.
     SelectsPod(&'a [u8]),
     /// The name of an owner of the object.
@@ -116,6 +119,11 @@ impl Search {
         self
     }
 
+    /// Wants the Services that may select Pods with these labels once a controller has added others, such as a role.
+    pub(crate) fn selecting_with_role(labels: Option<&Labels>) -> Self {
+        Self(vec![read_labels(labels, hash_fixed_label).concat()])
+    }
+
     /// Wants the workloads whose Pods have all these labels, and the Services whose selector has them.
     pub(crate) fn having<'a>(labels: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Self {
         let mut conditions = Vec::new();
@@ -165,4 +173,8 @@ pub(super) fn read_labels(labels: Option<&Labels>, hash: HashLabel) -> Vec<Alter
 /// Leaves out a Pod's index, which no template has.
 pub(super) fn hash_required_label(key: &str, value: &str) -> Option<u64> {
     (key != POD_INDEX).then(|| Key::Selects(key, value).id())
+}
+
+pub(super) fn hash_fixed_label(key: &str, value: &str) -> Option<u64> {
+    is_fixed_label(key, value).then(|| Key::SelectsWithRole(key, value).id())
 }

@@ -6,15 +6,12 @@ use super::hosts::pod_labels_of;
 use super::lists::Scene;
 use super::scripts::CommandScope;
 use super::service_names::strip_product_and_role_suffixes;
-use crate::kubernetes::{Kind, ObjectRef, POD_NAME, Search, array_at, scalar_to_string, text_at};
+use crate::kubernetes::{
+    Kind, ObjectRef, POD_NAME, ROLE_WORDS, Search, array_at, is_fixed_label, may_controller_set_label,
+    scalar_to_string, text_at,
+};
 use crate::redis::has_placeholder;
 use crate::rules::define::door::Door;
-
-/// Substrings of the label keys that controllers add to Pods.
-const CONTROLLER_LABEL_FRAGMENTS: [&str; 5] =
-    ["/pod-", "-hash", "topology.kubernetes.io/", "kruise.io/", "deploymentconfig"];
-/// The words that indicate a role label, which a sidecar or controller may move to another Pod at a failover.
-const ROLE_WORDS: [&str; 7] = ["role", "master", "primary", "leader", "replica", "slave", "active"];
 
 /// A Service without endpoints.
 pub(crate) struct ServiceWithoutEndpoints<'a> {
@@ -56,6 +53,37 @@ impl<'a> Scene<'a> {
         self.shares_label_with_selector(service)
             && find_selector_label_missing_from_pods(service, self.object()).is_none()
             && find_selected_stateful_set(service).is_none_or(|set| set == own || is_named_alike)
+    }
+
+    /// Lists the Services that may select a running Pod, which can have more labels than its template.
+    pub(crate) fn list_services_for_running_pods(&self) -> Vec<&'a Value> {
+        let mut services = self.search_services(&self.selecting_own_pods());
+        services.extend(self.search_services(&Search::selecting_with_role(self.pod_labels())));
+        services.extend(self.search_services(&Search::named_after(&self.workload().object.name)));
+        services.retain(|service| {
+            self.is_service_meant_for_some_own_pods(service)
+                || self.selects_single_pod(service)
+                || self.is_service_named_after_workload(service)
+        });
+        services.sort_by_key(|service| text_at(service, "/metadata/name"));
+        services.dedup_by(|service, other| std::ptr::eq(*service, *other));
+        services
+    }
+
+    /// Returns true for a Service `NAME`, or `NAME-…` if its selector agrees with the labels that the template has.
+    fn is_service_named_after_workload(&self, service: &Value) -> bool {
+        let own = self.workload().object.name.as_str();
+        let Some(selector) = service["spec"]["selector"].as_object() else { return false };
+        let agrees = |(key, value): (&String, &Value)| {
+            self.pod_labels().and_then(|labels| labels.get(key)).is_none_or(|written| written == value)
+        };
+        let is_named = match text_at(service, "/metadata/name").strip_prefix(own) {
+            Some("") => true,
+            Some(rest) => rest.starts_with('-') && selector.iter().all(agrees),
+            None => false,
+        };
+        let names_workload = |value: &Value| value.as_str().is_some_and(|text| text.starts_with(own));
+        is_named && (self.shares_label_with_selector(service) || selector.values().any(names_workload))
     }
 
     /// Lists the other workloads whose running Pods a Service may select.
@@ -121,15 +149,7 @@ fn find_selected_stateful_set(service: &Value) -> Option<&str> {
 /// Returns the search for the workloads whose Pods may get all labels of a Service's selector.
 fn search_for_pods_of(service: &Value) -> Search {
     let selector = service["spec"]["selector"].as_object().into_iter().flatten();
-    Search::having(selector.filter(|(key, value)| {
-        !may_controller_set_label(key) && !ROLE_WORDS.contains(&value.as_str().unwrap_or_default())
-    }))
-}
-
-fn may_controller_set_label(key: &str) -> bool {
-    let lowercase = key.to_ascii_lowercase();
-    ROLE_WORDS.iter().any(|word| lowercase.contains(word))
-        || CONTROLLER_LABEL_FRAGMENTS.iter().any(|word| key.contains(word))
+    Search::having(selector.filter(|(key, value)| is_fixed_label(key, value.as_str().unwrap_or_default())))
 }
 
 /// Returns the key of a label in a Service's selector that a workload's Pods will never have.
