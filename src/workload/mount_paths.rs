@@ -41,7 +41,12 @@ pub(crate) fn clean_path_in_volume(path: &str) -> Cow<'_, str> {
 /// Returns the rest of `path` below `folder`, which is empty for the folder itself; `None` if it lies elsewhere. Both
 /// are cleaned paths in a container.
 pub(crate) fn path_below<'p>(folder: &str, path: &'p str) -> Option<&'p str> {
-    strip_folder(folder, path).or_else(|| strip_folder(follow_var_run(folder), follow_var_run(path)))
+    let (rest, resolved) = (strip_folder(folder, path), follow_var_run(path));
+    // A script's paths are compared with every mount, so only those in `/run` are compared twice.
+    if rest.is_some() || !resolved.starts_with("/run") {
+        return rest;
+    }
+    strip_folder(follow_var_run(folder), resolved)
 }
 
 fn strip_folder<'p>(folder: &str, path: &'p str) -> Option<&'p str> {
