@@ -15,6 +15,7 @@ mod definitions;
 mod document;
 mod excludes;
 mod files;
+mod judge;
 mod keep;
 mod labels;
 mod large_lists;
@@ -53,6 +54,7 @@ pub(crate) use self::chart_entry::{SettingsChartEntry, quote_toml_string};
 pub(crate) use self::document::ManifestDocument;
 pub(crate) use self::excludes::Excludes;
 pub(crate) use self::files::parent_folder;
+pub(crate) use self::judge::judge_workloads;
 pub(crate) use self::labels::{
     add_namespace_name_label, read_namespace_name_and_labels, report_policies_needing_unknown_namespace_labels,
 };
@@ -94,7 +96,7 @@ pub(crate) use self::unjudged::describe_unjudged_objects;
 pub(crate) use self::unjudged_inputs::{MessageLevel, UnjudgedInput};
 pub(crate) use self::unseen::UnseenClusterObjects;
 pub(crate) use self::workload::{
-    ManifestWorkload, judge_workloads, locate_places_in_manifests, locate_single_line_values_in_plain_files,
+    ManifestWorkload, locate_places_in_manifests, locate_single_line_values_in_plain_files,
     report_namespace_labels_missing_for_workloads, with_shared_models,
 };
 pub(crate) use self::wrong_types::report_non_strings_in_string_fields;
