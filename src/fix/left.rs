@@ -129,7 +129,12 @@ impl UnfixedFinding {
             Danger::Harm { is_refused: true, .. } if !selection.fails_check(fixable) => {
                 ("; leave it, since the finding does not fail `check`", false)
             }
-            Danger::NewFinding(_) if selection.memory.is_some() && is_missing_limit(&fixable.finding) => {
+            // A larger limit makes other findings worse, such as that of a small volume.
+            Danger::NewFinding(new)
+                if selection.memory.is_some()
+                    && is_missing_limit(&fixable.finding)
+                    && rules::entry(&new.rule).is_some_and(|entry| entry.info.group == "memory") =>
+            {
                 ("; a larger size in --memory may avoid that", false)
             }
             // The eviction policy gets no follow-up command of its own. It is added to the command that writes the

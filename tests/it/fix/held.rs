@@ -218,3 +218,10 @@ fn an_edit_of_a_shared_config_map_names_each_server_that_reads_it() {
     assert!(said.contains("exec statefulset/cart"), "{said}");
     assert_eq!(said.contains("exec statefulset/wiki"), is_shared, "{said}");
 }
+
+#[test]
+fn a_larger_limit_is_no_advice_for_a_small_volume() {
+    let repository = Repository::new(&[("redis.yaml", &input("small-claim"))]);
+    let said = repository.plimsoll("fix . --memory 512Mi").out;
+    assert!(said.contains("would then fail for volume-too-small") && !said.contains("a larger size"), "{said}");
+}
