@@ -128,11 +128,12 @@ impl WorkloadAdoptionPlan {
     pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand, all: &[Self]) -> Option<RemainingStep> {
         let message = self.decision.message.clone();
         let memory = self.subject.given_memory.map(|bytes| format!(" --memory {}", Quantity::of_bytes(bytes)));
-        let again = format!(
-            "{}{} --apply --now",
-            adopt.for_workload(&ObjectRef::of(&self.subject.stored)),
-            memory.unwrap_or_default()
-        );
+        let command = if self.needs_master_in_same_run() {
+            adopt.for_same_workloads()
+        } else {
+            adopt.for_workload(&ObjectRef::of(&self.subject.stored))
+        };
+        let again = format!("{command}{} --apply --now", memory.unwrap_or_default());
         // A run for this workload alone would advise itself.
         let retry = (!adopt.names_workload).then(|| again.clone());
         Some(match self.progress() {
@@ -168,6 +169,15 @@ impl WorkloadAdoptionPlan {
             Progress::Skipped => RemainingStep::new(message, None),
             Progress::Failed => RemainingStep::new(format!("failed: {}", self.failures.join("; ")), retry),
         })
+    }
+
+    /// Returns true for skipped replicas without a limit, since their first limit follows their master's.
+    fn needs_master_in_same_run(&self) -> bool {
+        let mut samples = self.servers.iter().flat_map(|server| &server.info).peekable();
+        self.progress() == Progress::Skipped
+            && samples.peek().is_some()
+            && samples.all(|sample| sample.is_replica)
+            && self.subject.workload.servers().any(|server| server.memory.limit_bytes().is_none())
     }
 
     fn build_step_to_raise_limit(&self, adopt: &AdoptCommand, all: &[Self]) -> RemainingStep {

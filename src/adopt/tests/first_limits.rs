@@ -104,6 +104,16 @@ fn a_server_that_is_silent_or_follows_an_unknown_master_is_left_alone() {
 }
 
 #[test]
+fn a_loading_replica_is_adopted_again_together_with_its_master() {
+    let find_command = |is_replica| {
+        let loading = with_sample(unlimited(1), |sample| (sample.is_replica, sample.is_loading) = (is_replica, true));
+        plan_without_limit(loading).find_remaining_step(&adopt_command(""), &[]).unwrap().command.unwrap()
+    };
+    assert_eq!(find_command(true), "plimsoll adopt -A --apply --now");
+    assert_eq!(find_command(false), "plimsoll adopt statefulset/a -n shop --apply --now");
+}
+
+#[test]
 fn a_replica_in_another_workload_gets_room_for_its_master() {
     let replica = with_sample(unlimited(1), |sample| sample.is_replica = true);
     let mut entries = [plan_without_limit(unlimited(1000)), plan_without_limit(replica)];
