@@ -262,8 +262,11 @@ fn skip_if_master_may_outgrow_replica(
         subject.is_replica_ignoring_maxmemory(answer.server)
             && master.is_none_or(|master| !master.has_or_gets_maxmemory && master.limit.is_none())
     };
-    (is_new && answering.iter().all(follows_unbounded))
-        .then(|| AdoptionDecision::skipped_as_unmeasurable("a replica grows with its master, so adopt both in one run"))
+    (is_new && answering.iter().all(follows_unbounded)).then(|| {
+        AdoptionDecision::skipped_as_unmeasurable(
+            "a replica grows with its master, so adopt both in one run: name their namespace, but no workload",
+        )
+    })
 }
 
 fn skip_if_excluded(subject: &AdoptionCandidate) -> Option<AdoptionDecision> {
@@ -417,16 +420,21 @@ fn advise_on_shortage(
     let Some(bytes) = shortage.fitting_maxmemory.filter(|bytes| needed <= *bytes) else {
         return Some(build_decision_to_add_or_raise_memory_limit(subject, answer.server, higher, &reason));
     };
-    let (lower, higher) = (size::format_redis_size(bytes), Quantity::of_bytes(higher));
-    let mut step = format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}");
+    let written = configured_nonzero_maxmemory(container).filter(|written| (needed..=bytes).contains(written));
+    let (lower, higher) = (size::format_redis_size(written.unwrap_or(bytes)), Quantity::of_bytes(higher));
+    let (link, mut step) = match written {
+        Some(_) => ("Or", format!("roll it out, since its configuration already says `maxmemory {lower}`")),
+        None => (
+            "To make it last,",
+            format!("write `maxmemory {lower}` where it is deployed from, or raise the limit to {higher}"),
+        ),
+    };
     // An operator would put its own value back.
     if subject.resource.is_none()
         && peers.iter().all(|peer| peer.server.accepts_config_command)
         && peers.iter().any(|peer| peer.info.maxmemory > bytes)
     {
-        step = format!(
-            "run `CONFIG SET maxmemory {lower}` on each server, which needs no restart. To make it last, {step}"
-        );
+        step = format!("run `CONFIG SET maxmemory {lower}` on each server, which needs no restart. {link} {step}");
     }
     Some(AdoptionDecision::new(AdoptionStep::NeedsManualConfiguration, format!("{step}: {reason}")))
 }

@@ -27,6 +27,13 @@ fn a_maxmemory_that_the_webhook_would_refuse_is_not_bounded() {
     for (configured, running, data, progress, advice) in [
         (110, 110, 10, Progress::ToConfigure, "write `maxmemory 55mb`"),
         (110, 55, 10, Progress::ToConfigure, "write `maxmemory 55mb`"),
+        (
+            50,
+            110,
+            10,
+            Progress::ToConfigure,
+            "`CONFIG SET maxmemory 50mb` on each server, which needs no restart. Or roll",
+        ),
         (110, 110, 90, Progress::AwaitsLimit, "raise the limit to 243Mi"),
         (96, 96, 10, Progress::Bounded, "nothing to do"),
     ] {
