@@ -44,7 +44,8 @@ impl WorkloadAdoptionPlan {
         }
         // The old master would accept writes for some seconds after the failover, and then drop them.
         lines.push(format!(
-            "# On {}, run `CLIENT PAUSE 30000 WRITE` just before the next step. Before Redis 6.2, stop the writers instead.",
+            "# On {}, run `CLIENT PAUSE 30000 WRITE` just before the next step. Writes to it then wait for 30 s, and so does \
+             its change of role. Before Redis 6.2, stop the writers instead.",
             master.pod
         ));
         lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat both after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
