@@ -12,6 +12,17 @@ use crate::support::left_out::left_out;
 use crate::support::repository::Repository;
 use crate::support::settings::TestSettings;
 
+/// The fixtures with a rule that the webhook fixes, although `fix` rightly calls that unsafe.
+const FIXED_ONLY_AT_ADMISSION: [(&str, &str); 4] = [
+    // The webhook bounds a synced Pod like a new one, and `fix` goes by its old claim.
+    ("harm/vcluster-pod-after-drain.yaml", "maxmemory-missing"),
+    // Only the files show that the server behind a proxy is a queue, which a maxmemory would make evict.
+    ("post-renderer/bounded.yaml", "maxmemory-missing"),
+    ("e6522db8/manifests/proxied.yaml", "maxmemory-missing"),
+    // The mark owns the maxmemory of an older profile, which a create derives again.
+    ("e23409b2/old-defaults.json", "fork-headroom-thin"),
+];
+
 /// Lists what follows a `#` on each line.
 pub(super) fn list_comments(text: &str) -> Vec<&str> {
     let mut comments = Vec::new();
@@ -78,7 +89,9 @@ fn fix_copy(original: &Path, options: &[&str]) -> Result<bool, String> {
             continue;
         }
         let is_safe = finding["fix"]["applicability"] == "safe";
-        if (is_safe && !is_over_quota) || finding["action"] == "mutate" {
+        let is_excused =
+            FIXED_ONLY_AT_ADMISSION.iter().any(|(file, rule)| original.ends_with(file) && finding["rule"] == *rule);
+        if (is_safe && !is_over_quota) || (finding["action"] == "mutate" && !is_excused) {
             return Err(format!("left: {finding}"));
         }
     }
