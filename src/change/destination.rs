@@ -27,7 +27,7 @@ pub(super) fn find_move_to_other_cluster_or_namespace(
         .then_some(Relocation::Namespace)
 }
 
-fn find_argo_destination<'a>(deployers: &'a DeployerChain) -> Option<&'a Value> {
+pub(super) fn find_argo_destination<'a>(deployers: &'a DeployerChain) -> Option<&'a Value> {
     let application = deployers.release.as_ref().and_then(|release| release.application.as_deref());
     let mut objects = application.into_iter().chain(deployers.chain.iter().map(|owner| owner.object()));
     objects.find_map(|object| object.pointer("/spec/destination"))

@@ -11,6 +11,7 @@ mod dropped;
 mod edit;
 mod effect;
 mod elsewhere;
+mod matching;
 mod new_findings;
 mod pairing;
 mod purposes;

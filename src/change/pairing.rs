@@ -1,12 +1,14 @@
 //! Pairs the workloads before and after a change: first by name and deployer (such as an Argo CD Application), and then
 //! by how likely it is that a new workload replaces an old one.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use serde_json::Value;
+
 use super::deployed::{DeployedWorkload, list_deployed_workloads};
-use super::destination::find_move_to_other_cluster_or_namespace;
+use super::destination::{find_argo_destination, find_move_to_other_cluster_or_namespace};
+use super::matching::{Profile, match_by_rank};
 use super::side::ProjectState;
 use crate::engine::list_client_service_names;
 use crate::kubernetes::may_be_same_namespace;
@@ -164,34 +166,90 @@ impl<'a> UnpairedWorkloads<'a> {
     }
 
     /// Moves pairs of workloads into `pairs`, the highest rank first. A pair for which `rank` returns `None` is
-    /// skipped.
+    /// skipped. `rank` may read only what [`describe_for_ranks`] lists.
     fn extract_highest_ranked_pairs<R: Ord>(
         &mut self,
         pairs: &mut Vec<WorkloadPair<'a>>,
         rank: impl Fn(&DeployedWorkload, &DeployedWorkload) -> Option<R>,
     ) {
-        let mut ranked = Vec::new();
-        for (old, old_deployed) in self.old.iter().enumerate() {
-            for (new, new_deployed) in self.new.iter().enumerate() {
-                ranked.extend(
-                    rank(old_deployed, new_deployed)
-                        .map(|rank| (Reverse(rank), old_deployed.index, new_deployed.index, old, new)),
-                );
-            }
+        if self.old.is_empty() || self.new.is_empty() {
+            return;
         }
-        ranked.sort();
+        // Of equal ranks, the first workloads win.
+        self.old.sort_by_key(|old| old.index);
+        self.new.sort_by_key(|new| new.index);
+        let [old, new] = [&self.old, &self.new].map(|side| side.iter().map(describe_for_ranks).collect::<Vec<_>>());
+        let matched = match_by_rank(&old, &new, |old, new| rank(&self.old[old], &self.new[new]));
         let mut free_old: Vec<Option<DeployedWorkload>> = self.old.drain(..).map(Some).collect();
         let mut free_new: Vec<Option<DeployedWorkload>> = self.new.drain(..).map(Some).collect();
-        for (.., old, new) in ranked {
-            if free_old[old].is_some() && free_new[new].is_some() {
-                pairs.extend(
-                    free_old[old].take().zip(free_new[new].take()).map(|(old, new)| WorkloadPair::Both { old, new }),
-                );
-            }
+        for (old, new) in matched {
+            pairs.extend(
+                free_old[old].take().zip(free_new[new].take()).map(|(old, new)| WorkloadPair::Both { old, new }),
+            );
         }
         self.old.extend(free_old.into_iter().flatten());
         self.new.extend(free_new.into_iter().flatten());
     }
+}
+
+/// The facts of a workload that a rank reads in full.
+#[derive(PartialEq, Eq, Hash)]
+struct WorkloadKind<'a> {
+    kind: &'a str,
+    role: ServerRole,
+    is_rendered: bool,
+    lacks_namespace: [bool; 2],
+    deployer_namespaces: Vec<&'a str>,
+    destination_and_namespace: Option<(&'a Value, &'a str)>,
+}
+
+/// A fact of which a rank only asks whether both workloads have it.
+#[derive(PartialEq, Eq, Hash)]
+enum Trait<'a> {
+    Name(&'a str),
+    WordOfName(&'a str),
+    Namespace(&'a str),
+    NamespaceOfPods(&'a str),
+    Service(&'a str),
+    File(&'a str),
+    Folder(Option<&'a Path>),
+    WordOfPath(&'a str),
+    Deployer { level: usize, kind: &'a str, name: &'a str },
+    TopDeployerFolder(&'a str),
+    WordOfTopDeployerFolder(&'a str),
+    Content(&'a Value),
+}
+
+fn describe_for_ranks<'a>(deployed: &'a DeployedWorkload) -> Profile<WorkloadKind<'a>, Trait<'a>> {
+    let DeployedWorkload { workload, deployers, file, top_deployer_folder, services, .. } = deployed;
+    let (name, object) = (workload.name(), &workload.workload.object);
+    let mut traits = vec![
+        Trait::Name(&object.name),
+        Trait::Namespace(&name.namespace),
+        Trait::NamespaceOfPods(&object.namespace),
+        Trait::File(file),
+        Trait::Folder(Path::new(file).parent()),
+        Trait::TopDeployerFolder(top_deployer_folder),
+        Trait::Content(workload.object()),
+    ];
+    traits.extend(services.iter().map(String::as_str).map(Trait::Service));
+    traits.extend(split_words(&object.name).map(Trait::WordOfName));
+    traits.extend(split_words(file).map(Trait::WordOfPath));
+    traits.extend(split_words(top_deployer_folder).map(Trait::WordOfTopDeployerFolder));
+    let mut deployer_namespaces = Vec::new();
+    for (level, owner) in deployers.chain.iter().map(|owner| &owner.document.name).enumerate() {
+        traits.push(Trait::Deployer { level, kind: &owner.kind, name: &owner.name });
+        deployer_namespaces.push(owner.namespace.as_str());
+    }
+    let kind = WorkloadKind {
+        kind: &name.kind,
+        role: find_server_role(workload),
+        is_rendered: workload.is_rendered(),
+        lacks_namespace: [name.namespace.is_empty(), object.namespace.is_empty()],
+        deployer_namespaces,
+        destination_and_namespace: find_argo_destination(deployers).zip(Some(name.namespace.as_str())),
+    };
+    Profile { kind, traits }
 }
 
 /// The evidence that two workloads are in the same cluster. Fields are compared in order, the strongest first.
@@ -266,7 +324,7 @@ fn score_replacement_pair(old: &DeployedWorkload, new: &DeployedWorkload) -> Opt
     if is_near && find_server_role(old.workload) == find_server_role(new.workload) { Some(rank) } else { None }
 }
 
-#[derive(PartialEq)]
+#[derive(PartialEq, Eq, Hash)]
 enum ServerRole {
     Sentinels,
     Replicas,
@@ -282,6 +340,9 @@ fn find_server_role(ManifestWorkload { workload, .. }: &ManifestWorkload) -> Ser
 }
 
 fn count_shared_words(text: &str, other_text: &str) -> usize {
-    let is_separator = |letter: char| !letter.is_alphanumeric();
-    text.split(is_separator).filter(|word| other_text.split(is_separator).any(|other| other == *word)).count()
+    split_words(text).filter(|word| split_words(other_text).any(|other| other == *word)).count()
+}
+
+fn split_words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric())
 }
