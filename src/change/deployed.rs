@@ -1,6 +1,8 @@
 //! A workload together with the GitOps objects that deploy it. `check --before` pairs these between the old and the new
 //! manifests.
 
+use std::collections::{BTreeSet, HashMap};
+
 use super::deployers::DeployerChain;
 use super::side::ProjectState;
 use super::withdrawal::Undeployment;
@@ -23,24 +25,59 @@ pub(super) struct DeployedWorkload<'a> {
 }
 
 impl<'a> DeployedWorkload<'a> {
-    /// Returns true if `other` comes from this workload's files, but has lost some of the objects that deploy this
-    /// workload.
-    pub(super) fn is_same_source_with_fewer_deployers(&self, other: &Self, side: &ProjectState) -> bool {
-        let shared = self.deployers.count_common_prefix(&other.deployers);
-        if shared < other.deployers.chain.len() || shared == self.deployers.chain.len() {
-            return false;
-        }
-        let sources = side.owners.list_input_files_of_rendered_set(self.workload.manifest_set());
-        self.file == other.file
-            || sources.iter().any(|file| side.display_path_in_working_tree(&file.to_string_lossy()) == other.file)
-    }
-
     pub(super) fn find_removal_from_deployers(
         &self,
         old: &ProjectState,
         new: &ProjectState<'a>,
     ) -> Option<Box<Undeployment<'a>>> {
         Undeployment::detect_for_workload(&self.deployers, self.workload.written_object(), old, new).map(Box::new)
+    }
+}
+
+/// The sources of some workloads. A source is a file with one chain of deployers, and its id is the position of its
+/// first workload.
+pub(super) struct Sources<'a> {
+    /// The source of each workload.
+    pub(super) ids: Vec<usize>,
+    by_file: HashMap<&'a str, Vec<(usize, &'a DeployerChain<'a>)>>,
+    shortest_chain: usize,
+}
+
+impl<'a> Sources<'a> {
+    pub(super) fn new(workloads: &'a [DeployedWorkload<'a>]) -> Self {
+        let mut sources = Self { ids: Vec::new(), by_file: HashMap::new(), shortest_chain: usize::MAX };
+        for (position, DeployedWorkload { file, deployers, .. }) in workloads.iter().enumerate() {
+            let of_file = sources.by_file.entry(file).or_default();
+            let known = of_file.iter().find(|(_, other)| other.chain == deployers.chain).map(|(id, _)| *id);
+            if known.is_none() {
+                of_file.push((position, deployers));
+            }
+            sources.ids.push(known.unwrap_or(position));
+            sources.shortest_chain = sources.shortest_chain.min(deployers.chain.len());
+        }
+        sources
+    }
+
+    /// Finds the sources that are files of `deployed`, but have lost some of the objects that deploy it.
+    pub(super) fn find_with_fewer_deployers(
+        &self,
+        deployed: &DeployedWorkload,
+        side: &ProjectState,
+    ) -> BTreeSet<usize> {
+        let (own, mut found) = (&deployed.deployers, BTreeSet::new());
+        if own.chain.len() <= self.shortest_chain {
+            return found;
+        }
+        let inputs = side.owners.list_input_files_of_rendered_set(deployed.workload.manifest_set());
+        let inputs = inputs.iter().map(|file| side.display_path_in_working_tree(&file.to_string_lossy()));
+        for file in inputs.chain([deployed.file.clone()]) {
+            for (id, other) in self.by_file.get(file.as_str()).into_iter().flatten() {
+                if other.chain.len() < own.chain.len() && own.count_common_prefix(other) == other.chain.len() {
+                    found.insert(*id);
+                }
+            }
+        }
+        found
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::deployed::{DeployedWorkload, list_deployed_workloads};
+use super::deployed::{DeployedWorkload, Sources, list_deployed_workloads};
 use super::destination::{find_argo_destination, find_move_to_other_cluster_or_namespace};
 use super::matching::{Profile, match_by_rank};
 use super::side::ProjectState;
@@ -140,28 +140,39 @@ impl<'a> UnpairedWorkloads<'a> {
         if old.owners.list_all().is_empty() && new.owners.list_all().is_empty() {
             return;
         }
+        let new_sources = Sources::new(&self.new);
+        let (mut undeployed_old, mut undeployed_new) = (BTreeSet::new(), BTreeSet::new());
         for old_deployed in &mut self.old {
-            if self.new.iter().any(|new_deployed| old_deployed.is_same_source_with_fewer_deployers(new_deployed, old)) {
+            let found = new_sources.find_with_fewer_deployers(old_deployed, old);
+            if !found.is_empty() {
                 // If none of the workload's deployers remains, they may have moved to another repository.
                 old_deployed.withdrawal = old_deployed
                     .find_removal_from_deployers(old, new)
                     .filter(|withdrawal| withdrawal.surviving_deployer.is_some());
             }
+            if old_deployed.withdrawal.is_some() {
+                undeployed_new.extend(found);
+            }
         }
-        for old_deployed in self.old.iter().filter(|old_deployed| old_deployed.withdrawal.is_some()) {
-            self.new.retain(|new_deployed| !old_deployed.is_same_source_with_fewer_deployers(new_deployed, old));
-        }
+        let old_sources = Sources::new(&self.old);
         for pair in pairs {
             if let WorkloadPair::Both { old: old_deployed, new: new_deployed } = pair {
-                self.new.retain(|other| {
-                    !old_deployed.is_same_source_with_fewer_deployers(other, old)
-                        || new_deployed.is_same_source_with_fewer_deployers(other, new)
-                });
-                self.old.retain(|other| {
-                    !new_deployed.is_same_source_with_fewer_deployers(other, new)
-                        || old_deployed.is_same_source_with_fewer_deployers(other, old)
-                });
+                let find = |sources: &Sources| {
+                    [(old_deployed, old), (new_deployed, new)]
+                        .map(|(one, side)| sources.find_with_fewer_deployers(one, side))
+                };
+                let [before, after] = find(&new_sources);
+                undeployed_new.extend(before.difference(&after));
+                let [before, after] = find(&old_sources);
+                undeployed_old.extend(after.difference(&before));
             }
+        }
+        let (old_ids, new_ids) = (old_sources.ids, new_sources.ids);
+        for (side, ids, undeployed) in
+            [(&mut self.old, old_ids, undeployed_old), (&mut self.new, new_ids, undeployed_new)]
+        {
+            let mut ids = ids.iter();
+            side.retain(|_| ids.next().is_none_or(|id| !undeployed.contains(id)));
         }
     }
 
