@@ -25,7 +25,7 @@ pub(super) fn list_removed_namespace_and_claims(
     names.insert(ObjectRef::new("v1", "Namespace", "", &old_workload.name().namespace));
     let mut dropped = Vec::new();
     for name in names {
-        let mut sets = std::iter::once(old_workload.manifest_set()).chain(old.project.manifest_sets());
+        let mut sets = std::iter::once(old_workload.manifest_set()).chain(old.index.list_sets_with(&name));
         let Some((set, document)) = sets.find_map(|set| Some((set, find_document_by_name(set, &name)?))) else {
             continue;
         };
@@ -46,7 +46,7 @@ pub(super) fn list_removed_namespace_and_claims(
         };
         // Helm deletes an object that leaves its release, even if another release or overlay applies it too.
         let is_moved =
-            !(is_own && applier.tool == DeployTool::Helm) && new.project.manifest_sets().any(contains_object);
+            !(is_own && applier.tool == DeployTool::Helm) && new.index.list_sets_with(&name).any(contains_object);
         let is_spared = applier.prunes == Some(false);
         // An object that Argo CD should not prune stays listed, so that the report can warn that older versions prune
         // it anyway.
@@ -56,7 +56,7 @@ pub(super) fn list_removed_namespace_and_claims(
         if !is_own && !is_spared {
             applier.prunes = None; // The object may belong to another cluster.
         }
-        dropped.push(DroppedObject { name, object: Arc::clone(document.load_object()), applier });
+        dropped.push(DroppedObject { name: name.clone(), object: Arc::clone(document.load_object()), applier });
     }
     dropped
 }

@@ -14,6 +14,7 @@ mod elsewhere;
 mod matching;
 mod new_findings;
 mod pairing;
+mod project_index;
 mod purposes;
 mod secrets;
 mod side;
@@ -57,9 +58,11 @@ struct PairOutcome {
 pub(crate) fn compare_project_states<'a>(
     old_name: &str,
     mut old: ProjectState<'a>,
-    new: ProjectState<'a>,
+    mut new: ProjectState<'a>,
 ) -> ComparisonResult<'a> {
     old.mark_failed_releases_as_unjudged(&new);
+    old.compare_unjudged_inputs(&new);
+    new.compare_unjudged_inputs(&old);
     let pairs = pair_old_and_new_workloads(&old, &new);
     let random_places = RandomFieldDetector::new(new.project);
     // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
@@ -173,7 +176,7 @@ fn judge_workload_pair(
         ..PairOutcome::default()
     };
     match pair {
-        WorkloadPair::Created(new_deployed) if old.may_have_workload_in_unread_input(&new_deployed.file, new) => {
+        WorkloadPair::Created(new_deployed) if old.may_have_workload_in_unread_input(&new_deployed.file) => {
             without_findings(new_deployed, ChangeKind::NotCompared)
         }
         WorkloadPair::Created(new_deployed)
@@ -182,7 +185,7 @@ fn judge_workload_pair(
             without_findings(new_deployed, ChangeKind::NotCompared)
         }
         WorkloadPair::Created(new_deployed) => without_findings(new_deployed, ChangeKind::Created),
-        WorkloadPair::Removed(old_deployed) if new.may_have_workload_in_unread_input(&old_deployed.file, old) => {
+        WorkloadPair::Removed(old_deployed) if new.may_have_workload_in_unread_input(&old_deployed.file) => {
             without_findings(old_deployed, ChangeKind::NotCompared)
         }
         WorkloadPair::Removed(old_deployed) => match &old_deployed.withdrawal {

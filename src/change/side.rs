@@ -1,7 +1,10 @@
 //! The project's files, read and rendered, on one side of a comparison: before or after the change.
 
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
+use std::sync::OnceLock;
 
+use super::project_index::ProjectIndex;
 use crate::manifests::{
     BaseCheckout, DeployingObject, DeployingObjects, ManifestSet, ManifestWorkload, MessageLevel, Project,
     make_relative_if_under_working_dir,
@@ -16,8 +19,17 @@ pub(crate) struct ProjectState<'a> {
     pub(super) own_policies: &'a Policies,
     pub(super) owners: DeployingObjects<'a>,
     pub(super) workloads: Vec<ManifestWorkload<'a>>,
+    pub(super) index: ProjectIndex<'a>,
+    /// The first rendering of each overlay, release or chart, by its path in the working tree.
+    renderings: HashMap<String, &'a ManifestSet>,
     /// The inputs that may contain a Redis, but were not read or rendered.
     pub(super) unjudged: Vec<Diagnostic>,
+    /// The files that are unjudged or skipped.
+    unread_files: HashSet<String>,
+    /// True if an input is unjudged in this state alone.
+    has_own_unjudged_input: bool,
+    /// For the new state, whether it adds a deployer whose folders are unknown.
+    pub(super) adds_unknown_deployer: OnceLock<bool>,
     /// The checkout that this state was read from, if any. Its paths are shown as paths in the working tree.
     checkout: Option<&'a BaseCheckout>,
 }
@@ -34,10 +46,23 @@ impl<'a> ProjectState<'a> {
             policies,
             own_policies: policies,
             owners: DeployingObjects::from_project(project),
+            index: ProjectIndex::new(project, &workloads),
             workloads,
+            renderings: HashMap::new(),
             unjudged: Vec::new(),
+            unread_files: HashSet::new(),
+            has_own_unjudged_input: false,
+            adds_unknown_deployer: OnceLock::new(),
             checkout,
         };
+        for set in &project.renderings {
+            if let Some(file) = set.rendering_source_file() {
+                side.renderings.entry(side.display_path_in_working_tree(file)).or_insert(set);
+            }
+        }
+        for note in project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Skipped]) {
+            side.unread_files.extend(note.file.map(|file| side.display_path_in_working_tree(&file)));
+        }
         for gap in project.list_unchecked_inputs_with_suggested_settings() {
             // Advice is omitted for another checkout, because the settings can't refer to a file there.
             side.add_unjudged_input(if checkout.is_some() {
@@ -60,6 +85,12 @@ impl<'a> ProjectState<'a> {
         }
     }
 
+    /// Records whether this state has an unjudged input that `other` lacks.
+    pub(super) fn compare_unjudged_inputs(&mut self, other: &ProjectState) {
+        let shared: HashSet<_> = other.unjudged.iter().map(|input| &input.file).collect();
+        self.has_own_unjudged_input = self.unjudged.iter().any(|input| !shared.contains(&input.file));
+    }
+
     fn add_unjudged_input(&mut self, mut input: Diagnostic) {
         input.file = input.file.map(|file| self.display_path_in_working_tree(&file).into());
         if let Some(checkout) = self.checkout.filter(|checkout| checkout.is_temporary) {
@@ -69,6 +100,7 @@ impl<'a> ProjectState<'a> {
                 renamed => format!("check that revision out, and {renamed}"),
             });
         }
+        self.unread_files.extend(input.file.as_deref().map(str::to_owned));
         self.unjudged.push(input);
     }
 
@@ -95,22 +127,13 @@ impl<'a> ProjectState<'a> {
 
     /// Returns the manifests rendered from `file`, or the plain manifests if `file` has no rendering.
     pub(super) fn find_manifests_for_file(&self, file: &str) -> &'a ManifestSet {
-        let mut renderings = self.project.renderings.iter();
-        renderings
-            .find(|set| {
-                set.rendering_source_file().is_some_and(|anchor| self.display_path_in_working_tree(anchor) == file)
-            })
-            .unwrap_or(&self.project.plain)
+        self.renderings.get(file).copied().unwrap_or(&self.project.plain)
     }
 
-    /// Returns true if a workload that only `other` has, in `file`, may also exist in an input that this state could
-    /// not read.
-    pub(super) fn may_have_workload_in_unread_input(&self, file: &str, other: &ProjectState) -> bool {
-        let is_only_here = |input: &Diagnostic| other.unjudged.iter().all(|shared| shared.file != input.file);
-        let notes = self.project.unjudged.list_messages(&[MessageLevel::Note, MessageLevel::Skipped]);
-        let mut skipped_files = notes.iter().filter_map(|input| input.file.as_deref());
-        self.unjudged.iter().any(|input| input.file.as_deref() == Some(file) || is_only_here(input))
-            || skipped_files.any(|unrendered| self.display_path_in_working_tree(unrendered) == file)
+    /// Returns true if a workload that only the other state has, in `file`, may also exist in an input that this state
+    /// could not read.
+    pub(super) fn may_have_workload_in_unread_input(&self, file: &str) -> bool {
+        self.has_own_unjudged_input || self.unread_files.contains(file)
     }
 }
 

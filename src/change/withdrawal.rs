@@ -43,7 +43,10 @@ impl<'a> Undeployment<'a> {
             || removed_deployers.windows(2).any(|pair| {
                 read_apply_settings(pair[1].object()).tool.keeps_object_when_uninstalling(pair[0].object())
             });
-        if old_deployers.chain.is_empty() || is_spared || adds_deployer_with_unknown_path(old, new) {
+        if old_deployers.chain.is_empty()
+            || is_spared
+            || *new.adds_unknown_deployer.get_or_init(|| adds_deployer_with_unknown_path(old, new))
+        {
             return None;
         }
         let teardown = removed_deployers.last().map(|owner| Teardown {
