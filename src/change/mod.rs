@@ -20,6 +20,9 @@ mod secrets;
 mod side;
 mod withdrawal;
 
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
 use self::deployed::{DeployedWorkload, is_twin_of_another_component};
 use self::deployers::{DeployerChain, find_cascading_deletion, find_deletion_of_dropped_application};
 pub(crate) use self::differences::RandomFieldDetector;
@@ -65,17 +68,16 @@ pub(crate) fn compare_project_states<'a>(
     new.compare_unjudged_inputs(&old);
     let pairs = pair_old_and_new_workloads(&old, &new);
     let random_places = RandomFieldDetector::new(new.project);
-    // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
-    let pair_groups: Vec<&[WorkloadPair]> = pairs.chunk_by(have_same_workloads).collect();
-    let outcomes = map_in_parallel(&pair_groups, |pairs| judge_pairs_and_keep_worst(pairs, &old, &new, &random_places));
+    let mut outcomes = judge_pairs(&pairs, &old, &new, &random_places).into_iter();
     let mut old_decisions = judge_workloads(&old.policies.with_advice_computed_for(ShownAdvice::None), &old.workloads);
     let mut decisions = judge_workloads(new.policies, &new.workloads);
     let mut comparison = Comparison::new(old_name, &old.unjudged, &new.unjudged);
     let mut harms_of_removed: Vec<Vec<Judged>> = vec![Vec::new(); old.workloads.len()];
     let mut is_compared: Vec<bool> = new.workloads.iter().map(is_twin_of_another_component).collect();
-    for (pairs, PairOutcome { change, harms, findings_under_old_purpose: under_old_purpose }) in
-        pair_groups.into_iter().zip(outcomes)
-    {
+    // Several clusters may deploy the same files. Their pairs are grouped, so that the report has one line for them.
+    for pairs in pairs.chunk_by(have_same_workloads) {
+        let PairOutcome { change, harms, findings_under_old_purpose: under_old_purpose } =
+            keep_worst(outcomes.by_ref().take(pairs.len()));
         match &pairs[0] {
             WorkloadPair::Removed(old_deployed) => harms_of_removed[old_deployed.index] = harms,
             WorkloadPair::Created(new_deployed) if change.as_ref().is_some_and(is_not_compared) => {
@@ -152,13 +154,37 @@ fn may_keep_existing_data(change: &RedisChange) -> bool {
     matches!(change.data, Some(DataOutcome::Loaded | DataOutcome::Unknown))
 }
 
-fn judge_pairs_and_keep_worst(
+/// Returns the outcome of each pair.
+fn judge_pairs(
     pairs: &[WorkloadPair],
     old: &ProjectState,
     new: &ProjectState,
     random_places: &RandomFieldDetector,
-) -> PairOutcome {
-    let outcomes = pairs.iter().map(|pair| judge_workload_pair(pair, old, new, random_places));
+) -> Vec<PairOutcome> {
+    // The workloads that one deployer withdraws from a namespace are judged against the same remaining objects.
+    let mut batches: Vec<Vec<usize>> = Vec::new();
+    let mut withdrawn: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+    for (position, pair) in pairs.iter().enumerate() {
+        if let WorkloadPair::Removed(DeployedWorkload { withdrawal: Some(withdrawal), workload, .. }) = pair {
+            let deployer = withdrawal.surviving_deployer.map(|deployer| std::ptr::from_ref(deployer.document));
+            withdrawn.entry((deployer, &workload.name().namespace)).or_default().push(position);
+        } else {
+            batches.push(vec![position]);
+        }
+    }
+    batches.extend(withdrawn.into_values());
+    let outcomes = map_in_parallel(&batches, |batch| {
+        let remaining = OnceCell::new();
+        let judge =
+            |&position: &usize| (position, judge_workload_pair(&pairs[position], old, new, random_places, &remaining));
+        batch.iter().map(judge).collect::<Vec<_>>()
+    });
+    let mut outcomes: Vec<_> = outcomes.into_iter().flatten().collect();
+    outcomes.sort_unstable_by_key(|(position, _)| *position);
+    outcomes.into_iter().map(|(_, outcome)| outcome).collect()
+}
+
+fn keep_worst(outcomes: impl Iterator<Item = PairOutcome>) -> PairOutcome {
     let worst = outcomes.max_by_key(|PairOutcome { change, harms, .. }| {
         (harms.iter().map(|harm| harm.finding.severity).max(), change.as_ref().map(|change| change.data))
     });
@@ -170,6 +196,7 @@ fn judge_workload_pair(
     old: &ProjectState,
     new: &ProjectState,
     random_places: &RandomFieldDetector,
+    remaining: &OnceCell<ManifestSet>,
 ) -> PairOutcome {
     let without_findings = |deployed: &DeployedWorkload, kind| PairOutcome {
         change: Some(effect::new_change_entry(deployed.workload, deployed.file.clone(), kind)),
@@ -189,7 +216,7 @@ fn judge_workload_pair(
             without_findings(old_deployed, ChangeKind::NotCompared)
         }
         WorkloadPair::Removed(old_deployed) => match &old_deployed.withdrawal {
-            Some(withdrawal) => judge_no_longer_deployed_workload(old_deployed, withdrawal, old, new),
+            Some(withdrawal) => judge_no_longer_deployed_workload(old_deployed, withdrawal, old, new, remaining),
             None => judge_removed_workload(old_deployed, old, new),
         },
         WorkloadPair::Both { old: old_deployed, new: new_deployed } => {
@@ -312,18 +339,18 @@ fn judge_no_longer_deployed_workload(
     withdrawal: &Undeployment,
     old: &ProjectState,
     new: &ProjectState,
+    remaining: &OnceCell<ManifestSet>,
 ) -> PairOutcome {
-    let remaining_objects = new.owners.collect_deployed_objects(
-        withdrawal.surviving_deployer,
-        new.project,
-        &removed.workload.name().namespace,
-    );
+    let remaining_objects = remaining.get_or_init(|| {
+        let namespace = &removed.workload.name().namespace;
+        new.owners.collect_deployed_objects(withdrawal.surviving_deployer, new.project, namespace)
+    });
     let transition =
         Transition { applier: withdrawal.applier, teardown: withdrawal.teardown.clone(), ..Transition::default() };
     // No clients from other environments are passed, because their files may no longer be deployed either.
     let mut outcome = judge_removal_against_remaining_objects(
         removed,
-        &remaining_objects,
+        remaining_objects,
         &transition,
         &ServicesInOtherReleases::default(),
         old,
