@@ -1,6 +1,7 @@
 //! Collects evidence about the purpose of each Redis server from the whole repository, because a client is often in a
 //! different release than its server.
 
+use std::cell::OnceCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -67,8 +68,9 @@ pub(super) fn gather_purpose_evidence(
     if let Some(purpose) = origin.and_then(|origin| origin.purpose) {
         declared.push(KnownPurpose::from_declaration(purpose, PurposeSource::Release));
     }
+    let files = OnceCell::new();
     for declaration in &repository.declarations {
-        if declaration_matches_workload(declaration, manifests.manifest_set(), workload) {
+        if declaration_matches_workload(declaration, manifests.manifest_set(), workload, &files) {
             declared.push(declaration.purpose.clone());
         }
     }
@@ -118,12 +120,14 @@ fn list_network_policies_in_parent_or_child_folders(
     let may_share_namespace = |policy: &&Arc<Value>| {
         matches!(namespace, "" | "default") || text_at(policy, "/metadata/namespace") == namespace
     };
+    let source_folder = OnceCell::new();
     let mut nearby = Vec::new();
     for (file, policies) in &repository.network_policies {
         let mut matching = policies.iter().filter(may_share_namespace).peekable();
         if matching.peek().is_some()
-            && let Some((policy_folder, source_folder)) = folder_of(Path::new(&**file)).zip(folder_of(source))
-            && (policy_folder.starts_with(&source_folder) || source_folder.starts_with(&policy_folder))
+            && let Some(source_folder) = source_folder.get_or_init(|| folder_of(source))
+            && let Some(policy_folder) = folder_of(Path::new(&**file))
+            && (policy_folder.starts_with(source_folder) || source_folder.starts_with(&policy_folder))
         {
             nearby.extend(matching.cloned());
         }
@@ -158,14 +162,17 @@ fn list_clients_of_same_named_services<'a>(
 
 /// Returns true if a purpose declaration applies to any workload in `set` that may run Redis.
 pub(crate) fn declaration_matches_any_workload(declaration: &PurposeDeclaration, set: &ManifestSet) -> bool {
-    set.redis_candidate_documents().any(|workload| declaration_matches_workload(declaration, set, workload))
+    set.redis_candidate_documents()
+        .any(|workload| declaration_matches_workload(declaration, set, workload, &OnceCell::new()))
 }
 
 /// Returns true if a purpose declaration matches both the workload's name and its file, overlay, base or release.
+/// `files` keeps the canonical paths of those for the workload's next declaration.
 fn declaration_matches_workload(
     declaration: &PurposeDeclaration,
     set: &ManifestSet,
     workload: &ManifestDocument,
+    files: &OnceCell<Vec<PathBuf>>,
 ) -> bool {
     let ObjectRef { namespace, name, .. } = &workload.name;
     let is_named = |written: &String| written == name || written.split_once('/') == Some((namespace, name));
@@ -175,10 +182,12 @@ fn declaration_matches_workload(
     if declaration.paths.is_empty() {
         return true;
     }
-    let base = set.find_file_and_name_of_base_resource(&workload.name).map(|(file, _)| file);
-    let files = base.iter().chain([&workload.file]).filter_map(|file| fs::canonicalize(&**file).ok());
-    let other_names = set.origin().map(|origin| origin.other_names.clone()).unwrap_or_default();
-    files.chain(other_names).any(|file| declaration.paths.iter().any(|path| file.starts_with(path)))
+    let files = files.get_or_init(|| {
+        let base = set.find_file_and_name_of_base_resource(&workload.name).map(|(file, _)| file);
+        let files = base.iter().chain([&workload.file]).filter_map(|file| fs::canonicalize(&**file).ok());
+        files.chain(set.origin().map(|origin| origin.other_names.clone()).unwrap_or_default()).collect()
+    });
+    files.iter().any(|file| declaration.paths.iter().any(|path| file.starts_with(path)))
 }
 
 fn make_service_address_with_nearest_definition(
