@@ -1,13 +1,20 @@
 //! The PodDisruptionBudgets that select a workload's Pods, and how many evictions they allow.
 
+use std::collections::HashMap;
+use std::sync::{Mutex, PoisonError};
+
 use serde_json::Value;
 
 use super::lists::Scene;
 use crate::kubernetes::{
-    Kind, ObjectRef, Place, Pointer, Search, find_controller_owner, json, selector_matches_labels, text_at,
+    Kind, Lookup, ObjectRef, Place, Pointer, Search, find_controller_owner, json, selector_matches_labels, text_at,
 };
 use crate::rules::advice::remedy::AdviceOption;
 use crate::rules::advice::step::AdviceStep;
+
+/// The number of workloads above which they share one count of a budget's Pods. Sharing makes a result depend on the
+/// whole namespace, so a narrow budget is counted each time.
+const MAX_WORKLOADS_COUNTED_AGAIN: usize = 16;
 
 /// A PodDisruptionBudget that selects the workload's Pods.
 #[derive(Clone, Copy)]
@@ -50,6 +57,21 @@ impl DisruptionBudget<'_> {
         self.object.get("spec")?.get(name).filter(|value| !value.is_null())
     }
 
+    fn count_selected_pods(self, workloads: &[&Value]) -> SelectedPods {
+        let mut selected = SelectedPods::default();
+        for workload in workloads.iter().filter(|workload| self.selects_pods_of(workload)) {
+            if matches!(text_at(workload, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(workload).is_some() {
+                continue;
+            }
+            let replicas = json::at(workload, "/spec/replicas").filter(|replicas| !replicas.is_null());
+            match replicas.map_or(Some(1), Value::as_u64) {
+                Some(pods) => selected.pods += u128::from(pods),
+                None => selected.workloads_of_unknown_size += 1,
+            }
+        }
+        selected
+    }
+
     fn selects_pods_of(self, workload: &Value) -> bool {
         let template = if text_at(workload, "/kind") == "Pod" { workload } else { &workload["spec"]["template"] };
         selector_matches_labels(
@@ -58,6 +80,16 @@ impl DisruptionBudget<'_> {
         )
     }
 }
+
+#[derive(Clone, Copy, Default)]
+struct SelectedPods {
+    pods: u128,
+    workloads_of_unknown_size: usize,
+}
+
+/// The Pods that the wide selectors of a namespace match.
+#[derive(Default)]
+struct PodsBySelector(Mutex<HashMap<Value, SelectedPods>>);
 
 /// Converts a budget's number or percentage into a number of Pods. Kubernetes rounds a percentage up, for both
 /// `minAvailable` and `maxUnavailable`.
@@ -153,22 +185,34 @@ impl<'a> Scene<'a> {
                 may_select_other_pods: false,
             });
         }
-        let mut all = own;
-        let search = Search::selected_by(&budget.object["spec"]["selector"]);
-        for other in self.search_redis_candidates(&search).into_iter().filter(|other| budget.selects_pods_of(other)) {
-            let is_made_by_another =
-                matches!(text_at(other, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(other).is_some();
-            if is_made_by_another || ObjectRef::of(other) == workload.object {
-                continue;
-            }
-            let replicas = json::at(other, "/spec/replicas").filter(|replicas| !replicas.is_null());
-            all = all.saturating_add(replicas.map_or(Some(1), Value::as_u64)?);
-        }
+        let all = own.saturating_add(self.count_pods_of_other_workloads(budget)?);
         Some(BudgetPodCounts {
             in_this_workload: own,
             in_all_workloads: all,
             may_select_other_pods: !self.budget_selects_only_redis_pods(budget),
         })
+    }
+
+    fn count_pods_of_other_workloads(&self, budget: DisruptionBudget) -> Option<u64> {
+        let (name, selector) = (&self.workload().object, &budget.object["spec"]["selector"]);
+        let workloads = self.search_redis_candidates(&Search::selected_by(selector));
+        // An object with only a `generateName` can't be searched for by its name.
+        let (all, mut own) = if workloads.len() > MAX_WORKLOADS_COUNTED_AGAIN
+            && text_at(self.object(), "/metadata/name") == name.name
+            && let Some(list) =
+                self.inventory().shared_list(&Lookup::All(&Kind::REDIS_CANDIDATES, name.namespace.clone()))
+        {
+            let own = self.search_redis_candidates(&Search::stating([name.name.as_str()]));
+            let counts = list.index(|_| PodsBySelector::default());
+            let mut counts = counts.0.lock().unwrap_or_else(PoisonError::into_inner);
+            (*counts.entry(selector.clone()).or_insert_with(|| budget.count_selected_pods(&workloads)), own)
+        } else {
+            (budget.count_selected_pods(&workloads), workloads)
+        };
+        own.retain(|workload| ObjectRef::of(workload) == *name);
+        let own = budget.count_selected_pods(&own);
+        (all.workloads_of_unknown_size == own.workloads_of_unknown_size)
+            .then(|| u64::try_from(all.pods.saturating_sub(own.pods)).unwrap_or(u64::MAX))
     }
 
     /// Returns true if the budget's selector is at least as narrow as the workload's own selector, or requires a label
@@ -180,5 +224,33 @@ impl<'a> Scene<'a> {
         let own =
             json::at(self.object(), "/spec/selector").filter(|own| selector_matches_labels(Some(own), Some(wanted)));
         own.is_some() || wanted.values().any(|value| ["redis", "valkey"].iter().any(|name| json::mentions(value, name)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn counts_each_selected_pod_once() {
+        let workload = |kind: &str, app: &str, replicas: Value| {
+            json!({
+                "kind": kind,
+                "metadata": {"ownerReferences": [{"name": "owner", "controller": true}]},
+                "spec": {"replicas": replicas, "template": {"metadata": {"labels": {"app": app}}}},
+            })
+        };
+        let workloads = [
+            workload("StatefulSet", "redis", json!(3)),
+            workload("Deployment", "redis", Value::Null),
+            workload("Deployment", "redis", json!("${PODS}")),
+            workload("Deployment", "wiki", json!(5)),
+            workload("ReplicaSet", "redis", json!(7)),
+        ];
+        let object = json!({"spec": {"selector": {"matchLabels": {"app": "redis"}}}});
+        let selected = DisruptionBudget { object: &object }.count_selected_pods(&workloads.each_ref());
+        assert_eq!((selected.pods, selected.workloads_of_unknown_size), (4, 1));
     }
 }
