@@ -2,6 +2,9 @@
 //!
 //! Sources: Argo Rollouts, "Rollout Specification" and "Migrating"; openkruise.io, "InPlace Update".
 
+use std::collections::HashMap;
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::fields::text_at;
@@ -32,10 +35,25 @@ pub(crate) fn find_argo_rollout_of_deployment_scaled_to_zero<'a>(
         return None;
     }
     let name = ObjectRef::of(workload);
-    let rollouts = inventory.look(&Lookup::All(&Kind::ROLLOUT, name.namespace.clone())).found()?;
-    let mut rollouts = rollouts.iter().map(|rollout| &**rollout);
-    rollouts
-        .find(|rollout| find_deployment_of_argo_rollout(rollout).is_some_and(|deployment| deployment.name == name.name))
+    let list = Lookup::All(&Kind::ROLLOUT, name.namespace);
+    let rollouts = inventory.look(&list).found()?;
+    let index = inventory.share_or_copy(&list)?.index(RolloutsByDeployment::new);
+    rollouts.get(*index.0.get(&name.name)?).map(|rollout| &**rollout)
+}
+
+/// The position of the first Rollout that names each Deployment.
+struct RolloutsByDeployment(HashMap<String, usize>);
+
+impl RolloutsByDeployment {
+    fn new(rollouts: &[Arc<Value>]) -> Self {
+        let mut positions = HashMap::new();
+        for (position, rollout) in rollouts.iter().enumerate() {
+            if let Some(deployment) = find_deployment_of_argo_rollout(rollout) {
+                positions.entry(deployment.name).or_insert(position);
+            }
+        }
+        Self(positions)
+    }
 }
 
 /// Returns true if OpenKruise applies an update to the running Pods, because only images or the template's metadata
@@ -55,4 +73,19 @@ fn pod_spec_without_images(object: &Value) -> Option<Value> {
         }
     }
     Some(spec)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_first_rollout_of_a_deployment_counts() {
+        let rollout =
+            |name: &str| json!({"kind": "Rollout", "spec": {"workloadRef": {"kind": "Deployment", "name": name}}});
+        let index = RolloutsByDeployment::new(&["wiki", "cart", "cart"].map(rollout).map(Arc::new));
+        assert_eq!((index.0.get("cart"), index.0.get("blog")), (Some(&1), None));
+    }
 }

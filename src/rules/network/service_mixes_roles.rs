@@ -1,9 +1,11 @@
 //! The rule that reports a Service which balances connections over a master and its replicas.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use crate::kubernetes::{
-    ObjectRef, Place, Pointer, Search, array_at, iter_strings_at, json, service_selects_labels, text_at,
+    Kind, Lookup, ObjectRef, Place, Pointer, Search, array_at, iter_strings_at, json, service_selects_labels, text_at,
 };
 use crate::rules::define::info::FixSafety;
 use crate::rules::define::profile::{Profiles, WARN};
@@ -186,20 +188,33 @@ fn selects_by_master_role_label(service: &Value) -> bool {
     })
 }
 
+/// The Services of a namespace that are named or labelled for writes.
+struct WriteServices(Vec<Arc<Value>>);
+
 /// Returns true if another Service narrows the selector of `mixed_service` down to the master.
 fn has_separate_service_for_master(scene: &Scene, mixed_service: &Value) -> bool {
+    /// The index depends on every Service of the namespace, so it is used only if more than this many are found.
+    const FEW: usize = 16;
+    let narrows = |service: &Value| {
+        let selector = json::at(service, "/spec/selector").and_then(Value::as_object);
+        scene.selects_single_pod(service)
+            || (!service_selects_labels(service, scene.pod_labels()) && service_selects_labels(mixed_service, selector))
+    };
     let narrower = scene.search_services(&search_by_selector(mixed_service));
-    narrower.into_iter().chain(scene.search_services(&scene.selecting_own_pods())).any(|service| {
-        let narrows = scene.selects_single_pod(service)
-            || (!service_selects_labels(service, scene.pod_labels())
-                && service_selects_labels(
-                    mixed_service,
-                    json::at(service, "/spec/selector").and_then(Value::as_object),
-                ));
-        narrows
-            && (contains_any_whole_word(text_at(service, "/metadata/name"), &WRITE_SERVICE_WORDS)
-                || selects_by_master_role_label(service))
-    })
+    if narrower.len() > FEW
+        && let Some(list) =
+            scene.inventory().shared_list(&Lookup::All(&Kind::SERVICE, scene.workload().object.namespace.clone()))
+    {
+        let writes = list.index(|all| WriteServices(all.iter().filter(|one| is_for_writes(one)).cloned().collect()));
+        return writes.0.iter().any(|service| narrows(service));
+    }
+    let mut services = narrower.into_iter().chain(scene.search_services(&scene.selecting_own_pods()));
+    services.any(|service| narrows(service) && is_for_writes(service))
+}
+
+fn is_for_writes(service: &Value) -> bool {
+    contains_any_whole_word(text_at(service, "/metadata/name"), &WRITE_SERVICE_WORDS)
+        || selects_by_master_role_label(service)
 }
 
 /// Returns true if the Service also selects another workload whose server starts as a master.

@@ -1,8 +1,11 @@
 //! Reports an append-only file that is never rewritten, and so grows until the volume is full.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use serde_json::Value;
 
-use crate::kubernetes::{ClientFacts, Kind, NamedClient, array_at, json, text_at};
+use crate::kubernetes::{ClientFacts, Kind, Lookup, NamedClient, array_at, json, text_at};
 use crate::rules::advice::remedy::AdviceOption;
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::info::{Doors, FixSafety};
@@ -101,22 +104,46 @@ fn writes_aof_to_claim(server: &Container) -> bool {
 }
 
 fn may_script_or_cron_job_rewrite_aof(scene: &Scene) -> bool {
-    scene
-        .list_in_own_namespace(&Kind::CRON_JOB)
-        .is_none_or(|jobs| jobs.iter().any(|job| may_cron_job_rewrite_aof(scene, job)))
-        || !scene.script_text(CommandScope::All).certainly_lacks_all(&["bgrewriteaof"])
+    may_cron_job_rewrite_aof(scene) || !scene.script_text(CommandScope::All).certainly_lacks_all(&["bgrewriteaof"])
 }
 
-fn may_cron_job_rewrite_aof(scene: &Scene, cron_job: &Value) -> bool {
-    // An audit keeps only a summary of each CronJob, with the hosts that it connects to but without its commands.
-    if ClientFacts::is_stub_object_with_client_facts(cron_job) {
-        let client = NamedClient::from_workload_or_stub_object(cron_job).client;
-        return !client.is_backup && !client.mentions.is_empty();
+fn may_cron_job_rewrite_aof(scene: &Scene) -> bool {
+    if scene.list_in_own_namespace(&Kind::CRON_JOB).is_none() {
+        return true;
     }
-    let volumes = array_at(cron_job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
-    let mut objects =
-        volumes.filter_map(|volume| scene.find_config_map(text_at(volume, "/configMap/name"))).chain([cron_job]);
-    objects.any(|object| json::mentions(object, "bgrewriteaof") || json::mentions(object, "BGREWRITEAOF"))
+    let list = Lookup::All(&Kind::CRON_JOB, scene.workload().object.namespace.clone());
+    let Some(jobs) = scene.inventory().share_or_copy(&list).map(|jobs| jobs.index(CronJobs::new)) else { return false };
+    jobs.may_rewrite || jobs.config_maps.iter().filter_map(|name| scene.find_config_map(name)).any(mentions_rewrite)
+}
+
+/// What the CronJobs of a namespace have to do with rewrites.
+#[derive(Default)]
+struct CronJobs {
+    may_rewrite: bool,
+    /// The names of the ConfigMaps that they mount, which may hold their scripts.
+    config_maps: BTreeSet<String>,
+}
+
+impl CronJobs {
+    fn new(objects: &[Arc<Value>]) -> Self {
+        let mut jobs = Self::default();
+        for job in objects {
+            // An audit keeps only a summary of each CronJob, with its hosts but without its commands.
+            if ClientFacts::is_stub_object_with_client_facts(job) {
+                let client = NamedClient::from_workload_or_stub_object(job).client;
+                jobs.may_rewrite |= !client.is_backup && !client.mentions.is_empty();
+                continue;
+            }
+            jobs.may_rewrite |= mentions_rewrite(job);
+            let volumes = array_at(job, "/spec/jobTemplate/spec/template/spec/volumes").iter();
+            jobs.config_maps.extend(volumes.map(|volume| text_at(volume, "/configMap/name").to_owned()));
+        }
+        jobs
+    }
+}
+
+fn mentions_rewrite(object: &Value) -> bool {
+    json::any_string_value_contains_any(object, &["bgrewriteaof", "BGREWRITEAOF"])
 }
 
 #[cfg(test)]

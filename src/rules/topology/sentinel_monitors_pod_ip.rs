@@ -1,8 +1,12 @@
 //! Reports Sentinels that monitor their master by a Pod IP address, which changes when the Pod is replaced.
 
+use std::collections::HashSet;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
-use crate::kubernetes::{Kind, json};
+use serde_json::Value;
+
+use crate::kubernetes::{Kind, Lookup};
 use crate::rules::define::info::{Doors, FixSafety};
 use crate::rules::define::profile::{Profiles, WARN};
 use crate::rules::define::registry::rule;
@@ -106,17 +110,43 @@ fn is_pod_ip(scene: &Scene, host: &str) -> bool {
     if !matches!(address.octets(), [10, 244 | 42, _, _] | [10, 233, 64..=127, _]) {
         return false;
     }
-    // Some network plugins pin a Pod's address by an annotation.
-    let is_pinned = scene
-        .redis_candidates_in_namespace()
-        .iter()
-        .any(|other| json::mentions(&other["spec"]["template"]["metadata"], host));
-    !is_pinned
-        && !scene
-            .list_in_own_namespace(&Kind::SERVICE)
-            .unwrap_or_default()
-            .iter()
-            .any(|service| json::holds(service, host))
+    let is_stated_by = |kind: &'static Kind| {
+        let list = Lookup::All(kind, scene.workload().object.namespace.clone());
+        let list = scene.list_in_own_namespace(kind).and_then(|_| scene.inventory().share_or_copy(&list));
+        list.is_some_and(|list| list.index(StatedAddresses::new).0.contains(&address))
+    };
+    !is_stated_by(&Kind::REDIS_CANDIDATES) && !is_stated_by(&Kind::SERVICE)
+}
+
+/// The addresses in 10.0.0.0/8 that Services hold, or that the metadata of Pod templates mentions: some network plugins
+/// pin a Pod's address by an annotation.
+struct StatedAddresses(HashSet<Ipv4Addr>);
+
+impl StatedAddresses {
+    fn new(objects: &[Arc<Value>]) -> Self {
+        let mut addresses = HashSet::new();
+        for object in objects {
+            if object["kind"] == "Service" {
+                addresses.extend(list_texts(object).into_iter().filter_map(|text| text.parse::<Ipv4Addr>().ok()));
+                continue;
+            }
+            for text in list_texts(&object["spec"]["template"]["metadata"]) {
+                for (start, _) in text.match_indices("10.") {
+                    let parts = (0..="255.255.255.255".len()).filter_map(|length| text.get(start..start + length));
+                    addresses.extend(parts.filter_map(|part| part.parse::<Ipv4Addr>().ok()));
+                }
+            }
+        }
+        Self(addresses)
+    }
+}
+
+fn list_texts(tree: &Value) -> Vec<&str> {
+    match tree {
+        Value::Array(list) => list.iter().flat_map(list_texts).collect(),
+        Value::Object(map) => map.values().flat_map(list_texts).collect(),
+        _ => Vec::from_iter(tree.as_str()),
+    }
 }
 
 fn monitors_pod_ip_from_dns_lookup(scene: &Scene) -> bool {
@@ -168,4 +198,18 @@ fn resolves_to_pod_ip(scene: &Scene, host: &str) -> bool {
             .list_workloads_behind_host(host)
             .iter()
             .any(|servers| servers["spec"]["template"]["spec"]["hostNetwork"] != true)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn finds_the_addresses_of_services_and_annotations() {
+        let metadata = serde_json::json!({"annotations": {"ips": "[\"10.244.0.7\"]"}});
+        let objects = [
+            serde_json::json!({"kind": "StatefulSet", "spec": {"template": {"metadata": metadata}}}),
+            serde_json::json!({"kind": "Service", "spec": {"clusterIPs": ["10.42.0.1"], "note": "not 10.42.0.2"}}),
+        ];
+        let stated = super::StatedAddresses::new(&objects.map(std::sync::Arc::new)).0;
+        assert_eq!(stated, [[10, 244, 0, 7], [10, 42, 0, 1]].map(std::net::Ipv4Addr::from).into());
+    }
 }
