@@ -34,6 +34,7 @@ pub struct Policies {
     /// The setting that replaces the default memory of every profile, if it is named.
     default_memory: Option<DefaultMemory>,
     pub(crate) exceptions: Arc<[Exception]>,
+    exception_index: Arc<ExceptionIndex>,
     pub(crate) ignored: Arc<[IgnoredRule]>,
     pub(crate) repository: Option<Arc<RepositoryPurposes>>,
     /// The evidence from a repository's files about the purpose of the one workload that is being judged, if any.
@@ -61,6 +62,30 @@ pub(crate) enum ShownAdvice {
     None,
 }
 
+/// The positions of the exceptions, by the namespace and name of their workload.
+#[derive(Debug, Default)]
+struct ExceptionIndex(BTreeMap<String, BTreeMap<String, Vec<usize>>>);
+
+impl ExceptionIndex {
+    fn new(exceptions: &[Exception]) -> Self {
+        let mut index = Self::default();
+        for (position, Exception { workload, .. }) in exceptions.iter().enumerate() {
+            let by_name = index.0.entry(workload.namespace.clone()).or_default();
+            by_name.entry(workload.name.clone()).or_default().push(position);
+        }
+        index
+    }
+
+    fn find(&self, ObjectRef { namespace, name, .. }: &ObjectRef) -> Vec<usize> {
+        let Some(by_name) = self.0.get(namespace) else { return Vec::new() };
+        // The name of a Pod or ReplicaSet begins with its owner's.
+        let names = name.match_indices('-').filter_map(|(end, _)| name.get(..end)).chain([name.as_str()]);
+        let mut positions: Vec<usize> = names.filter_map(|name| by_name.get(name)).flatten().copied().collect();
+        positions.sort_unstable();
+        positions
+    }
+}
+
 impl Policies {
     /// Returns the settings, such as the profile and the ruleset, for workloads that no policy matches.
     pub(crate) fn installation_defaults(&self) -> InstallationDefaults {
@@ -78,6 +103,7 @@ impl Policies {
     #[must_use]
     pub(crate) fn with_exceptions_of(mut self, others: &Self) -> Self {
         self.exceptions = self.exceptions.iter().chain(&*others.exceptions).cloned().collect();
+        self.exception_index = Arc::new(ExceptionIndex::new(&self.exceptions));
         self
     }
 
@@ -115,6 +141,7 @@ impl Policies {
             fallback: Arc::new(fallback),
             default_memory: None,
             exceptions: Arc::default(),
+            exception_index: Arc::default(),
             ignored: Arc::default(),
             repository: None,
             evidence: None,
@@ -140,6 +167,7 @@ impl Policies {
             }
         }
         self.ranked = policies.into();
+        self.exception_index = Arc::new(ExceptionIndex::new(&exceptions));
         self.exceptions = exceptions.into();
         self
     }
@@ -354,8 +382,9 @@ impl Policies {
     ) -> Option<&Exception> {
         let now = self.now?;
         let honoured = &policy.exceptions;
-        let mut exceptions =
-            self.exceptions.iter().filter(|exception| honoured.namespaces.contains(&exception.namespace));
+        let mut exceptions = self
+            .search_exceptions(&finding.workload)
+            .filter(|exception| honoured.namespaces.contains(&exception.namespace));
         exceptions.find(|exception| {
             exception.names_rule_and_workload_of_finding(finding)
                 && now < exception.effective_expiry(honoured.max_days, now)
@@ -367,9 +396,15 @@ impl Policies {
     pub(crate) fn find_next_exception_expiry(&self, policy: &Policy, workload: &ObjectRef) -> Option<Timestamp> {
         let now = self.now?;
         let honoured = &policy.exceptions;
-        let for_workload = self.exceptions.iter().filter(|exception| exception.names_workload_or_its_owner(workload));
+        let for_workload =
+            self.search_exceptions(workload).filter(|exception| exception.names_workload_or_its_owner(workload));
         let applicable = for_workload.filter(|exception| honoured.namespaces.contains(&exception.namespace));
         applicable.map(|exception| exception.effective_expiry(honoured.max_days, now)).filter(|end| now < *end).min()
+    }
+
+    /// Lists at least the exceptions that name `workload` or its owner, in their order.
+    fn search_exceptions(&self, workload: &ObjectRef) -> impl Iterator<Item = &Exception> {
+        self.exception_index.find(workload).into_iter().filter_map(|position| self.exceptions.get(position))
     }
 
     /// Returns the longest lifetime in days (`maxDays`) that a policy allows an exception from `namespace`; `None` if
@@ -403,5 +438,25 @@ impl ImageAliases for Policies {
             }
         }
         self.fallback.images.iter().find_map(|alias| alias.public_image_if_pattern_matches(image))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_the_exceptions_of_a_pod_and_its_possible_owners() {
+        let exception = |(namespace, name)| Exception {
+            name: "x".to_owned(),
+            namespace: "platform".to_owned(),
+            workload: ObjectRef::new("apps/v1", "StatefulSet", namespace, name),
+            rules: Vec::new(),
+            expires: Timestamp::MAX,
+            created: None,
+        };
+        let named = [("shop", "cart-0"), ("shop", "car"), ("wiki", "cart"), ("shop", "cart")];
+        let index = ExceptionIndex::new(&named.map(exception));
+        assert_eq!(index.find(&ObjectRef::new("v1", "Pod", "shop", "cart-0")), [0, 3]);
     }
 }

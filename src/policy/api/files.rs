@@ -1,5 +1,7 @@
 //! Loads policies and exceptions from files. All errors in all files are reported in one pass, each with its place.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::exception::{find_duplicate_exception_error, validate_and_parse_exception};
@@ -21,6 +23,8 @@ pub(crate) struct LoadedPolicyFiles {
     pub(crate) exceptions: Vec<Exception>,
     /// The YAML document of each exception, in the order of `exceptions`.
     pub(crate) exception_documents: Vec<ObjectWithSource>,
+    /// The position of each exception in `exceptions`.
+    exception_positions: BTreeMap<ObjectRef, usize>,
     /// Warnings about values in the policy files that have no effect.
     pub(crate) notes: Vec<Diagnostic>,
 }
@@ -80,10 +84,14 @@ impl LoadedPolicyFiles {
         let mut errors = list_errors_for_unknown_top_level_fields(object);
         if ObjectRef::of(object).kind == EXCEPTION {
             match validate_and_parse_exception(object) {
-                Ok(exception) => match find_duplicate_exception_error(self.exceptions.iter(), &exception) {
-                    Some(error) => errors.push(error),
-                    None => self.exceptions.push(exception),
-                },
+                Ok(exception) => {
+                    let first =
+                        *self.exception_positions.entry(exception.to_object_ref()).or_insert(self.exceptions.len());
+                    match find_duplicate_exception_error(self.exceptions.get(first).into_iter(), &exception) {
+                        Some(error) => errors.push(error),
+                        None => self.exceptions.push(exception),
+                    }
+                }
                 Err(parse_errors) => errors.extend(parse_errors),
             }
             return errors;

@@ -1,6 +1,6 @@
 //! Summarises the changes between an earlier report and a newer one.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use jiff::Timestamp;
 
@@ -69,13 +69,12 @@ impl ChangesSinceReport {
 impl Difference<'_> {
     /// Describes the current incidents that the earlier report lacks, or that have become outages.
     pub(in crate::report) fn list_new_incidents(&self) -> Vec<String> {
+        let old = self.old.current_incidents();
+        let known: BTreeSet<_> = old.map(|old| (&old.workload, &old.component, old.kind, old.is_down)).collect();
         let mut lines = Vec::new();
         for incident in self.new.current_incidents() {
-            let mut before = self
-                .old
-                .current_incidents()
-                .filter(|old| old.workload == incident.workload && old.component == incident.component);
-            if !before.any(|old| old.kind == incident.kind && (old.is_down || !incident.is_down)) {
+            let was = |is_down| known.contains(&(&incident.workload, &incident.component, incident.kind, is_down));
+            if !was(true) && !was(incident.is_down) {
                 lines.push(format!("{}: {}", incident.workload, incident.message_with_explanation()));
             }
         }
