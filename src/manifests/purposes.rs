@@ -114,25 +114,23 @@ fn list_network_policies_in_parent_or_child_folders(
     workload: &ManifestDocument,
 ) -> Vec<Arc<Value>> {
     let source = values_file.map_or(Path::new(&*workload.file), PathBuf::as_path);
-    let folder_of = |file: &Path| Some(fs::canonicalize(file).ok()?.parent()?.to_owned());
+    let Some(folder) = find_canonical_folder(source) else { return Vec::new() };
+    let by_folder = &repository.network_policies;
+    let mut nearby: Vec<_> = folder.ancestors().skip(1).filter_map(|above| by_folder.get(above)).flatten().collect();
+    for (_, policies) in by_folder.range(folder.clone()..).take_while(|(below, _)| below.starts_with(&folder)) {
+        nearby.extend(policies);
+    }
     let namespace = workload.name.namespace.as_str();
     // A values file does not name its target namespace, so an empty or default namespace matches every policy.
-    let may_share_namespace = |policy: &&Arc<Value>| {
-        matches!(namespace, "" | "default") || text_at(policy, "/metadata/namespace") == namespace
-    };
-    let source_folder = OnceCell::new();
-    let mut nearby = Vec::new();
-    for (file, policies) in &repository.network_policies {
-        let mut matching = policies.iter().filter(may_share_namespace).peekable();
-        if matching.peek().is_some()
-            && let Some(source_folder) = source_folder.get_or_init(|| folder_of(source))
-            && let Some(policy_folder) = folder_of(Path::new(&**file))
-            && (policy_folder.starts_with(source_folder) || source_folder.starts_with(&policy_folder))
-        {
-            nearby.extend(matching.cloned());
-        }
+    if !matches!(namespace, "" | "default") {
+        nearby.retain(|policy| text_at(&policy.object, "/metadata/namespace") == namespace);
     }
-    nearby
+    nearby.sort_by_key(|policy| &policy.file);
+    nearby.into_iter().map(|policy| Arc::clone(&policy.object)).collect()
+}
+
+pub(super) fn find_canonical_folder(file: &Path) -> Option<PathBuf> {
+    Some(fs::canonicalize(file).ok()?.parent()?.to_owned())
 }
 
 /// Lists the clients of one definition of a Service, plus the clients whose own manifests do not define that Service.

@@ -1,13 +1,14 @@
 //! Adds to the policies the facts that can only be gathered from the whole repository.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use super::boundary::PathBoundary;
-use super::purposes::index_redis_clients;
+use super::purposes::{find_canonical_folder, index_redis_clients};
 use super::render::add_folder_purpose_annotations_and_return_errors;
 use super::set::ManifestSet;
-use crate::policy::{Policies, PurposeDeclaration, RepositoryPurposes};
+use crate::policy::{NetworkPolicyInFile, Policies, PurposeDeclaration, RepositoryPurposes};
 use crate::yaml::Diagnostic;
 
 /// Returns the policies with these facts added: Namespace labels, the purposes that plimsoll.toml and GitOps objects
@@ -27,8 +28,9 @@ pub(crate) fn add_namespaces_purposes_and_clients_to_policies<'a>(
         mistakes.extend(add_folder_purpose_annotations_and_return_errors(&mut repository.declarations, set, boundary));
         if set.origin().is_none() {
             for policy in set.documents_of_kind("NetworkPolicy").filter(|policy| !policy.load_object().is_null()) {
-                let file_policies = repository.network_policies.entry(Arc::clone(&policy.file)).or_default();
-                file_policies.push(Arc::clone(policy.load_object()));
+                let Some(folder) = find_canonical_folder(Path::new(&*policy.file)) else { continue };
+                let (file, object) = (Arc::clone(&policy.file), Arc::clone(policy.load_object()));
+                repository.network_policies.entry(folder).or_default().push(NetworkPolicyInFile { file, object });
             }
         }
         index_redis_clients(&mut repository, set);

@@ -50,7 +50,7 @@ pub(crate) use self::model::RuleSetting;
 pub(crate) use self::profiles::DEFAULT_PROFILE;
 #[doc(hidden)]
 pub use self::profiles::PROFILE_NAMES;
-pub(crate) use self::purposes::{PurposeDeclaration, RepositoryPurposes, ServiceAddress};
+pub(crate) use self::purposes::{NetworkPolicyInFile, PurposeDeclaration, RepositoryPurposes, ServiceAddress};
 pub(crate) use self::reach::WebhookNamespaceSelectors;
 pub(crate) use self::review::Reviewed;
 pub(crate) use self::ruleset::Ruleset;

@@ -35,6 +35,12 @@ pub(crate) struct RepositoryPurposes {
     pub(crate) declarations: Vec<PurposeDeclaration>,
     /// A JSON summary of each application workload that connects to a Redis Service, keyed by that Service.
     pub(crate) clients: BTreeMap<ServiceAddress, Vec<Arc<Value>>>,
-    /// The NetworkPolicies in plain manifest files, keyed by file.
-    pub(crate) network_policies: BTreeMap<Arc<str>, Vec<Arc<Value>>>,
+    /// The NetworkPolicies in plain manifest files, keyed by their canonical folder.
+    pub(crate) network_policies: BTreeMap<PathBuf, Vec<NetworkPolicyInFile>>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct NetworkPolicyInFile {
+    pub(crate) file: Arc<str>,
+    pub(crate) object: Arc<Value>,
 }
