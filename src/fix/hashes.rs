@@ -52,6 +52,14 @@ pub(super) fn differ_only_in_hash(old: &str, new: &str) -> bool {
         && both.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
+/// Returns `text` without the words that may be hashes. It is the same for texts that differ only in a hash.
+pub(super) fn blank_hashes(text: &str) -> String {
+    let is_hash = |word: &str| {
+        word.len() >= MIN_LENGTH && is_hex(word) || strip_kustomize_hash_suffix(&format!("-{word}")).is_some()
+    };
+    text.split(['-', '_', '.', ':']).filter(|word| !is_hash(word)).collect()
+}
+
 fn is_hex(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
@@ -65,13 +73,20 @@ fn contains_any(name: &str, words: &[&str]) -> bool {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::is_change_of_hash;
+    use super::{blank_hashes, is_change_of_hash};
     use crate::kubernetes::list_differing_fields;
 
     fn is_accepted(shape: &Value, old: &str, new: &str) -> bool {
         let [old, new]: [Value; 2] =
             [old, new].map(|text| serde_json::from_str(&shape.to_string().replace('#', text)).unwrap());
         list_differing_fields(&old, &new).iter().all(|at| is_change_of_hash(at, &old, &new))
+    }
+
+    #[test]
+    fn blanks_hex_hashes_and_those_of_kustomize() {
+        for name in ["conf-1-1a2b3c", "conf-9f8e7d.1", "conf-1-2456789kmt"] {
+            assert_eq!(blank_hashes(name), "conf1");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::finding_id::FindingId;
-use super::hashes::{differ_only_in_hash, is_change_of_hash};
+use super::hashes::{blank_hashes, differ_only_in_hash, is_change_of_hash};
 use super::plan::AppliedFileFix;
 use super::plumbing::{is_heredoc_or_echo_boilerplate, without_config_map_references};
 use super::words::are_directive_values_equivalent;
@@ -29,6 +29,8 @@ const EVICTION_POLICY_DIRECTIVE: &str = "maxmemory-policy";
 #[derive(Clone)]
 pub(super) struct Rendering {
     objects: BTreeMap<ObjectRef, Arc<Value>>,
+    /// The ConfigMaps and Secrets, by namespace and by their name without hashes.
+    hashed: BTreeMap<(String, String), Vec<ObjectRef>>,
     findings: BTreeSet<FindingId>,
     /// The findings of medium or high severity.
     serious: BTreeSet<FindingId>,
@@ -42,7 +44,12 @@ pub(super) struct Rendering {
 
 impl Rendering {
     pub(super) fn from_manifests(set: &ManifestSet, policies: &Policies) -> Self {
-        let objects = set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
+        let objects: BTreeMap<_, _> =
+            set.list_objects().map(|(name, object)| (name.clone(), Arc::clone(object))).collect();
+        let mut hashed: BTreeMap<_, Vec<ObjectRef>> = BTreeMap::new();
+        for name in objects.keys().filter(|name| name.kind == "ConfigMap" || name.kind == "Secret") {
+            hashed.entry((name.namespace.clone(), blank_hashes(&name.name))).or_default().push(name.clone());
+        }
         let (mut findings, mut maxmemory) = (BTreeSet::new(), BTreeMap::new());
         let (mut serious, mut configs, mut stand_ins) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
         let policies = &policies.with_advice_computed_for(ShownAdvice::None);
@@ -73,12 +80,12 @@ impl Rendering {
                 stand_ins.insert(name.clone(), explanation);
             }
         }
-        Self { objects, findings, serious, maxmemory, configs, stand_ins }
+        Self { objects, hashed, findings, serious, maxmemory, configs, stand_ins }
     }
 
     /// Fails if another chart than the deployed one has rendered `workload`, or with `None` any workload.
     pub(super) fn verify_chart_is_real(&self, workload: Option<&ObjectRef>) -> Result<(), VerificationFailure> {
-        match self.stand_ins.iter().find(|(name, _)| workload.is_none_or(|workload| workload == *name)) {
+        match workload.map_or(self.stand_ins.first_key_value(), |workload| self.stand_ins.get_key_value(workload)) {
             Some((name, explanation)) => Err(VerificationFailure::StandIn(name.clone().into(), explanation.clone())),
             None => Ok(()),
         }
@@ -140,9 +147,9 @@ impl Rendering {
         if exact.is_some() || (name.kind != "ConfigMap" && name.kind != "Secret") {
             return exact;
         }
-        self.objects.iter().find(|(other, _)| {
-            other.kind == name.kind && other.namespace == name.namespace && differ_only_in_hash(&name.name, &other.name)
-        })
+        let mut alike = self.hashed.get(&(name.namespace.clone(), blank_hashes(&name.name)))?.iter();
+        self.objects
+            .get_key_value(alike.find(|other| other.kind == name.kind && differ_only_in_hash(&name.name, &other.name))?)
     }
 }
 
@@ -200,9 +207,11 @@ impl RenderingVerifier {
             .map(|fix| FindingId::from_finding(&fix.fixable.finding))
             .filter(|id| !before.has_finding(id))
             .collect();
-        let mut directives = Vec::new();
+        let (mut directives, mut seen) = (Vec::new(), BTreeSet::new());
         for edit in fixes.iter().flat_map(|fix| &fix.chosen.edits) {
-            if let Edit::Directive { name, value, .. } = edit {
+            if let Edit::Directive { name, value, .. } = edit
+                && seen.insert((name, value))
+            {
                 let [name, value] =
                     [name, value].map(|text| split_config_or_command_into_words(Some(&text.as_str().into())));
                 directives.push(DirectiveWords { name, value });

@@ -74,7 +74,7 @@ impl<'a> SourceFileCache<'a> {
     /// Returns the edited files with their old and new content; `None` if one of them has invalid bytes.
     pub(super) fn list_edited_files(&self, drafts: &EditedTexts) -> Option<Vec<EditedFile>> {
         let mut edited = Vec::new();
-        for (canonical_path, new_text) in &drafts.0 {
+        for (canonical_path, new_text) in drafts.0.iter() {
             let file = Rc::clone(self.read.borrow().get(canonical_path)?);
             edited.push(EditedFile {
                 name: Arc::clone(&file.name),
@@ -88,9 +88,9 @@ impl<'a> SourceFileCache<'a> {
     }
 }
 
-/// The edited texts of files, by canonical path.
+/// The edited texts of files, by canonical path. Copies share them until one is edited.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct EditedTexts(pub(super) BTreeMap<PathBuf, Arc<str>>);
+pub(super) struct EditedTexts(pub(super) Arc<BTreeMap<PathBuf, Arc<str>>>);
 
 impl EditedTexts {
     pub(super) fn current_text<'a>(&'a self, file: &'a HelmSourceFile) -> &'a str {
@@ -104,7 +104,7 @@ impl EditedTexts {
         }
         let mut drafts = self.clone();
         if text != self.current_text(file) {
-            drafts.0.insert(file.canonical_path.clone(), text.into());
+            Arc::make_mut(&mut drafts.0).insert(file.canonical_path.clone(), text.into());
         }
         Ok(drafts)
     }

@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use super::drafts::{EditedTexts, SourceFileCache};
@@ -17,7 +17,7 @@ use crate::fix::selection::FixSelection;
 use crate::fix::verdict::{
     EditVerdict, EditedWorkload, flag_sentinels_restarting_with_servers, judge_changed_workloads,
 };
-use crate::manifests::{HelmReleases, ManifestSet, ReleaseEdits};
+use crate::manifests::{HelmRelease, HelmReleases, ManifestSet, ReleaseEdits};
 use crate::policy::Policies;
 
 /// The reason why candidate edits of a release's files are rejected.
@@ -35,7 +35,7 @@ pub(super) enum EditRejection {
 pub(super) struct VerifiedEdits {
     pub(super) drafts: EditedTexts,
     /// The rendered releases with their planned fixes, by release index; `None` for a release that fails to render.
-    pub(super) releases: BTreeMap<usize, Option<RenderedRelease>>,
+    pub(super) releases: BTreeMap<usize, Option<Rc<RenderedRelease>>>,
     /// The manifests of the releases that the edits have changed, by release index.
     pub(super) changed_renderings: BTreeMap<usize, Rc<ManifestSet>>,
     /// The bytes that the drafts add to the memory requests of the deployed releases.
@@ -52,6 +52,15 @@ pub(super) struct EditVerifier<'a> {
     values: Vec<OnceCell<LayeredValues>>,
     /// The releases rendered without any edit, each with its randomly generated fields; `None` if rendering fails.
     deployed: Vec<OnceCell<Option<(ManifestSet, RandomFieldDetector<'static>)>>>,
+    readers: OnceCell<Readers>,
+}
+
+/// The indexes of the releases that read each canonical path.
+#[derive(Default)]
+struct Readers {
+    of_values_file: BTreeMap<PathBuf, Vec<usize>>,
+    of_chart_folder: BTreeMap<PathBuf, Vec<usize>>,
+    of_inline_values: BTreeMap<PathBuf, Vec<usize>>,
 }
 
 /// A release that was rendered with the edited files, and verified to be unharmed.
@@ -69,7 +78,7 @@ impl<'a> EditVerifier<'a> {
         selection: &'a FixSelection,
     ) -> Self {
         let (values, deployed) = releases.list().iter().map(|_| (OnceCell::new(), OnceCell::new())).unzip();
-        Self { releases, files, policies, selection, values, deployed }
+        Self { releases, files, policies, selection, values, deployed, readers: OnceCell::new() }
     }
 
     /// Compares `set`, a rendering of a release with edits, to the rendering without any edit, as `check --before`
@@ -176,7 +185,7 @@ impl<'a> EditVerifier<'a> {
                 state.proof.copy_random_fields_from(&old.proof);
                 fixed.extend(take_made_fixes(&old, &mut state).into_iter().map(|fix| (index, fix)));
             }
-            progress.releases.insert(index, Some(state));
+            progress.releases.insert(index, Some(Rc::new(state)));
             progress.changed_renderings.insert(index, Rc::new(set));
         }
         progress.drafts = drafts.clone();
@@ -205,24 +214,15 @@ impl<'a> EditVerifier<'a> {
         drafts: &EditedTexts,
         target_release: usize,
     ) -> Result<Vec<usize>, EditRejection> {
-        let changed = drafts.0.iter().filter(|(file, text)| progress.drafts.0.get(*file) != Some(*text));
-        let changed: Vec<&Path> = changed.map(|(file, _)| file.as_path()).collect();
-        let mut readers = Vec::new();
-        for (index, release) in self.releases.list().iter().enumerate().filter(|(index, _)| *index != target_release) {
-            let Some(values) = self.load_release_values(index) else { continue };
-            let reads_file = changed.iter().any(|file| release.depends_on_file(file));
-            let reads_object = changed.iter().any(|file| values.reads_file(file))
-                && values.list_edited_inline_values(drafts) != values.list_edited_inline_values(&progress.drafts);
-            if reads_file || reads_object {
-                readers.push(index);
-            }
-        }
+        let mut readers = self.list_releases_changed_between(&progress.drafts, drafts);
+        readers.remove(&target_release);
         let new: Vec<usize> = readers.iter().copied().filter(|index| !progress.releases.contains_key(index)).collect();
         for (index, set) in new.iter().zip(self.render_releases_with_drafts(&progress.drafts, &new)) {
             progress.releases.insert(
                 *index,
-                set.ok()
-                    .map(|mut set| RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection)),
+                set.ok().map(|mut set| {
+                    Rc::new(RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection))
+                }),
             );
         }
         let (readers, failed): (Vec<_>, Vec<_>) =
@@ -236,6 +236,41 @@ impl<'a> EditVerifier<'a> {
             Some(index) => Err(self.reject_for_other_release(index, UnwritableReason::NotRendered)),
             None => Ok(readers),
         }
+    }
+
+    fn list_releases_changed_between(&self, old: &EditedTexts, new: &EditedTexts) -> BTreeSet<usize> {
+        let readers = self.readers.get_or_init(|| self.index_readers());
+        let (mut changed, mut with_inline) = (BTreeSet::new(), BTreeSet::new());
+        for (file, _) in new.0.iter().filter(|(file, text)| old.0.get(*file) != Some(*text)) {
+            let folders = HelmRelease::list_possible_chart_folders_of(file);
+            changed.extend(folders.filter_map(|folder| readers.of_chart_folder.get(folder)).flatten());
+            changed.extend(readers.of_values_file.get(file).into_iter().flatten());
+            with_inline.extend(readers.of_inline_values.get(file).into_iter().flatten().copied());
+        }
+        changed.extend(with_inline.into_iter().filter(|index| {
+            self.load_release_values(*index)
+                .is_some_and(|values| values.list_edited_inline_values(new) != values.list_edited_inline_values(old))
+        }));
+        changed
+    }
+
+    fn index_readers(&self) -> Readers {
+        let mut readers = Readers::default();
+        for (index, release) in self.releases.list().iter().enumerate() {
+            let [files, folders] = release.list_values_files_and_chart_folders();
+            for file in files {
+                readers.of_values_file.entry(file).or_default().push(index);
+            }
+            for folder in folders {
+                readers.of_chart_folder.entry(folder).or_default().push(index);
+            }
+            for file in
+                self.load_release_values(index).into_iter().flat_map(LayeredValues::list_files_with_inline_values)
+            {
+                readers.of_inline_values.entry(file.to_owned()).or_default().push(index);
+            }
+        }
+        readers
     }
 
     fn render_releases_with_drafts(
@@ -270,7 +305,7 @@ impl<'a> EditVerifier<'a> {
             let mut set = set.map_err(|reason| (index, UnwritableReason::ChartFails(reason)))?;
             let state = RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection);
             if let Some(Some(before)) = progress.releases.get_mut(&index) {
-                before.tolerate_requests_below_new_limits(&state);
+                Rc::make_mut(before).tolerate_requests_below_new_limits(&state);
             }
             let result = match (tolerance, progress.releases.get(&index)) {
                 (Some(tolerance), Some(Some(before))) => {
@@ -300,7 +335,9 @@ impl<'a> EditVerifier<'a> {
             && progress.rendered_twice.insert(release_index)
             && let Some(Ok(again)) = self.render_releases_with_drafts(&progress.drafts, &[release_index]).pop()
         {
-            state.proof.allow_randomly_generated_fields(&Rendering::from_manifests(&again, self.policies));
+            Rc::make_mut(state)
+                .proof
+                .allow_randomly_generated_fields(&Rendering::from_manifests(&again, self.policies));
             return state.proof.verify_only_intended_changes(after, &[]);
         }
         result

@@ -40,14 +40,12 @@ pub(crate) fn fix_releases(
     policies: &Policies,
     selection: &FixSelection,
 ) -> FixRunOutcome {
-    let (mut progress, mut rendered) = (VerifiedEdits::default(), BTreeMap::new());
-    for (index, release) in project.releases.list().iter().enumerate() {
-        let Some(position) = project.renderings.iter().position(|set| release.is_source_of_rendering(set)) else {
-            continue;
-        };
-        let Some(set) = project.renderings.get_mut(position) else { continue };
-        progress.releases.insert(index, Some(RenderedRelease::plan_fixes_for_rendering(set, policies, selection)));
-        rendered.insert(index, position);
+    let (mut progress, rendered) = (VerifiedEdits::default(), project.releases.locate_renderings(&project.renderings));
+    for (index, position) in &rendered {
+        let Some(set) = project.renderings.get_mut(*position) else { continue };
+        progress
+            .releases
+            .insert(*index, Some(Rc::new(RenderedRelease::plan_fixes_for_rendering(set, policies, selection))));
     }
     if !selection.follows_advice
         && rendered.keys().all(|index| list_fixes_for_current_findings(&progress, *index).is_empty())
@@ -81,10 +79,11 @@ pub(crate) fn fix_releases(
         .iter()
         .filter_map(|made| Some(with_effect(made.release, convert_to_summary_entry(made, &progress)?)))
         .collect();
+    let suggestions = searches.iter().flat_map(|(index, search)| {
+        search.written_suggestions.iter().map(|applied| with_effect(*index, applied.clone()))
+    });
+    outcome.applied = insert_after_fixes_of_same_file_and_workload(outcome.applied, suggestions);
     for (index, search) in &searches {
-        for applied in &search.written_suggestions {
-            insert_after_fixes_of_same_file_and_workload(&mut outcome.applied, with_effect(*index, applied.clone()));
-        }
         let anchor =
             rendered.get(index).and_then(|position| project.renderings.get(*position)?.rendering_source_file());
         let withheld = list_changes_withheld_as_harmful(search, &progress, *index);
@@ -101,19 +100,32 @@ pub(crate) fn fix_releases(
 }
 
 fn ask_to_annotate_releases(fixes: &mut [AppliedFileFix], annotations: &[(ObjectRef, String)]) {
+    let mut first = BTreeMap::new();
+    for fix in fixes {
+        first.entry(fix.fixable.finding.workload.clone()).or_insert(fix);
+    }
     for (workload, value) in annotations {
-        if let Some(fix) = fixes.iter_mut().find(|fix| fix.fixable.finding.workload == *workload) {
+        if let Some(fix) = first.get_mut(workload) {
             fix.ask_to_annotate_release(value);
         }
     }
 }
 
-fn insert_after_fixes_of_same_file_and_workload(fixes: &mut Vec<AppliedFileFix>, applied: AppliedFileFix) {
-    let is_alike = |other: &AppliedFileFix| {
-        other.file == applied.file && other.fixable.finding.workload == applied.fixable.finding.workload
-    };
-    let position = fixes.iter().rposition(is_alike).map_or(fixes.len(), |last| last + 1);
-    fixes.insert(position, applied);
+fn insert_after_fixes_of_same_file_and_workload(
+    fixes: Vec<AppliedFileFix>,
+    added: impl Iterator<Item = AppliedFileFix>,
+) -> Vec<AppliedFileFix> {
+    let key_of = |fix: &AppliedFileFix| (Arc::clone(&fix.file), fix.fixable.finding.workload.clone());
+    let mut last: BTreeMap<_, usize> = fixes.iter().map(key_of).zip(0..).collect();
+    let mut groups: Vec<Vec<AppliedFileFix>> = fixes.into_iter().map(|fix| vec![fix]).collect();
+    for fix in added {
+        let position = *last.entry(key_of(&fix)).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some(group) => group.push(fix),
+            None => groups.push(vec![fix]),
+        }
+    }
+    groups.into_iter().flatten().collect()
 }
 
 fn record_withheld_changes(

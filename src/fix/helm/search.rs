@@ -266,6 +266,8 @@ impl EditSearch {
                     let matching = tried.iter().filter(|(id, _)| id.rule == fix.id.rule);
                     let matching = matching.max_by_key(|(id, _)| (*id == fix.id, id.subject == fix.id.subject));
                     let attempt = matching.map_or(first, |(_, attempt)| attempt).clone();
+                    // Each fix would otherwise keep its own version of all files.
+                    let attempt = HelmEditAttempt { drafts: EditedTexts::default(), ..attempt };
                     self.verified_fixes.push(VerifiedFix { release, fix, attempt });
                 }
                 for id in &findings {

@@ -284,8 +284,10 @@ impl LayeredValues {
         SizePlace { document: if needs_own || bars_defaults { own.max(with_limit) } else { with_limit }, bars_defaults }
     }
 
-    pub(super) fn reads_file(&self, file: &Path) -> bool {
-        self.layers.iter().flat_map(|layer| &layer.documents).any(|site| site.file.canonical_path == file)
+    /// Lists the canonical paths of the files that have the release's inline values.
+    pub(super) fn list_files_with_inline_values(&self) -> impl Iterator<Item = &Path> {
+        let inline = self.list_documents().filter(|(layer, _)| matches!(layer.kind, ValuesKind::Inline(_)));
+        inline.map(|(_, site)| site.file.canonical_path.as_path())
     }
 
     /// Returns the values that the chart is rendered with, including its defaults.

@@ -1,7 +1,7 @@
 //! Converts the verified edits of Kustomize overlays into edited files, and into the fixes that the summary lists.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::attempt::{OverlayEdits, WrittenChange};
@@ -16,9 +16,12 @@ use crate::manifests::{KustomizeOverlay, OverlayFragment, read_file_unless_too_l
 use crate::rules::Edit;
 use crate::yaml;
 
+/// The written changes, by the index of their overlay and their object.
+type ChangesByObject<'a> = BTreeMap<(usize, ObjectRef), Vec<&'a WrittenChange>>;
+
 /// Returns the edited files; `None` if a file can no longer be read, or has invalid bytes.
 pub(super) fn list_edited_files(edits: &OverlayEdits) -> Option<Vec<EditedFile>> {
-    edits.drafts.iter().map(|(file, text)| make_edited_file(file, edits.names.get(file)?, text)).collect()
+    edits.drafts.list_all().iter().map(|(file, text)| make_edited_file(file, edits.names.get(file)?, text)).collect()
 }
 
 fn make_edited_file(file: &Path, name: &Arc<str>, text: &str) -> Option<EditedFile> {
@@ -40,18 +43,20 @@ pub(super) fn list_applied_fixes_for_summary(
     let mut positions = BTreeMap::new();
     // The entries for each rule on each object of a base. Overlays come after those that they build on.
     let mut entries_of_rule: BTreeMap<_, Vec<(usize, Arc<KustomizeOverlay>)>> = BTreeMap::new();
-    for (index, OverlayToFix { fixes, pieces, overlay, .. }) in subjects.into_iter().enumerate() {
-        let placed: Vec<&WrittenChange> =
-            edits.written_changes.iter().filter(|placed| placed.subject == index).collect();
-        for mut applied in fixes.applied.into_values() {
-            let owner = fixes.changed.iter().find(|changed| changed.id == applied.owner);
+    let mut placed = ChangesByObject::new();
+    for change in &edits.written_changes {
+        placed.entry((change.subject, change.object.clone())).or_default().push(change);
+    }
+    for (index, OverlayToFix { mut fixes, pieces, overlay, inputs, .. }) in subjects.into_iter().enumerate() {
+        for mut applied in std::mem::take(&mut fixes.applied).into_values() {
+            let owner = fixes.find_changed(applied.owner);
             let owner = owner.map_or(&applied.fixable.finding.workload, |owner| &owner.name).clone();
             let base = pieces.find_base_resource(&owner);
             let name = base.map_or_else(|| owner.clone(), OverlayFragment::object_name);
             let entries = entries_of_rule.entry((name.clone(), applied.fixable.finding.rule.to_string())).or_default();
-            let Some(place) = find_written_change_for_fix(&placed, &owner, &applied) else {
+            let Some(place) = find_written_change_for_fix(&placed, index, &owner, &applied) else {
                 // This overlay has no change for the fix, so it inherits the fix from an overlay that it builds on.
-                let inherited = entries.iter().rfind(|(_, other)| builds_on(&overlay, other)).or(entries.last());
+                let inherited = entries.iter().rfind(|(_, other)| builds_on(&inputs, other)).or(entries.last());
                 if let Some(entry) = inherited.and_then(|(position, _)| listed.get_mut(*position)) {
                     add_reached_servers(&mut entry.servers, applied.servers);
                 }
@@ -93,31 +98,33 @@ pub(super) fn list_applied_fixes_for_summary(
     listed
 }
 
-pub(super) fn builds_on(overlay: &KustomizeOverlay, base: &KustomizeOverlay) -> bool {
-    base.list_input_paths().all(|file| overlay.list_input_paths().any(|input| input == file))
+/// Returns true if the overlay with these `inputs` includes `base`.
+pub(super) fn builds_on(inputs: &BTreeSet<PathBuf>, base: &KustomizeOverlay) -> bool {
+    base.list_input_paths().all(|file| inputs.contains(file))
 }
 
 /// Finds the written change that implements the fix `applied` of the workload `owner`.
 fn find_written_change_for_fix<'a>(
-    placed: &[&'a WrittenChange],
+    placed: &ChangesByObject<'a>,
+    subject: usize,
     owner: &ObjectRef,
     applied: &AppliedFileFix,
 ) -> Option<&'a WrittenChange> {
-    let of_owner = placed.iter().filter(|placed| placed.object == *owner);
+    let changes_of = |object: &ObjectRef| placed.get(&(subject, object.clone())).into_iter().flatten();
     let change = match applied.chosen.edits.first().filter(|_| applied.chosen.fields.is_empty()) {
         Some(Edit::Set { object, at, .. }) => {
             let object = object.as_ref().unwrap_or(owner);
-            placed.iter().rfind(|placed| placed.object == *object && paths_overlap_ignoring_indices(&placed.at, at))
+            changes_of(object).rfind(|placed| paths_overlap_ignoring_indices(&placed.at, at))
         }
         Some(Edit::Directive { value, .. }) => {
             let is_of_start = |key: String| ["args", "command", "env", "volumes"].contains(&key.as_str());
             let in_config_map =
-                placed.iter().rfind(|placed| placed.object == applied.changed_object && placed.object != *owner);
+                changes_of(&applied.changed_object).next_back().filter(|placed| placed.object != *owner);
             let first_word = value.split(' ').next().unwrap_or_default();
-            let in_start = of_owner.filter(|placed| placed.at.segments().any(is_of_start));
+            let in_start = changes_of(owner).filter(|placed| placed.at.segments().any(is_of_start));
             in_config_map.or(in_start.max_by_key(|placed| placed.new.to_string().contains(first_word)))
         }
-        None => of_owner.clone().next_back(),
+        None => changes_of(owner).next_back(),
     };
     change.copied()
 }

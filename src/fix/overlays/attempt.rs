@@ -4,21 +4,20 @@
 //! or if a build shows that it has no effect or changes too much. Each overlay then gets a new patch for the fixes that
 //! it still lacks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde_json::json;
-
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::difference::{FieldDifference, paths_overlap_ignoring_indices};
+use super::drafts::OverlayDrafts;
 use super::in_place::{FileWrite, find_in_place_write};
 use super::locks::OverlayFileLocks;
 use super::new_patch::NewKustomizePatch;
 use super::subject::OverlayToFix;
-use super::text::{APPEND, read_file_text, set_value_in_yaml_text};
+use super::text::{APPEND, read_file_text};
 use crate::fix::proof::{Rendering, VerificationFailure};
 use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::{EditedFileContents, PatchInsertionPoint, Project, YamlAddress, map_in_parallel_batches};
@@ -44,7 +43,7 @@ pub(super) struct WrittenChange {
 pub(super) struct OverlayEdits {
     /// The texts of the files after the `helmCharts` values were edited. Further edits start from these texts.
     base: EditedFileContents,
-    pub(super) drafts: EditedFileContents,
+    pub(super) drafts: OverlayDrafts,
     /// The display name of each edited file, by path.
     pub(super) names: BTreeMap<PathBuf, Arc<str>>,
     pub(super) written_changes: Vec<WrittenChange>,
@@ -63,6 +62,15 @@ struct InPlaceEdit {
     object: ObjectRef,
     difference: FieldDifference,
     write: FileWrite,
+}
+
+/// The patch files that are being added to one kustomization. The first entry is written at once, which shows that the
+/// list can be edited. The others are written together, because each edit parses the whole kustomization.
+#[derive(Default)]
+struct NewPatchFiles {
+    /// True if the kustomization has Windows line ends; `None` before the first entry.
+    uses_crlf: Option<bool>,
+    entries: Vec<Value>,
 }
 
 pub(super) struct OverlayFixAttempt<'a> {
@@ -100,7 +108,7 @@ impl OverlayFixAttempt<'_> {
         Ok(edits)
     }
 
-    fn build_all_overlays(&self, drafts: &EditedFileContents) -> Vec<Result<Arc<Rendering>, String>> {
+    fn build_all_overlays(&self, drafts: &OverlayDrafts) -> Vec<Result<Arc<Rendering>, String>> {
         map_in_parallel_batches(self.subjects, 1, |subject| {
             subject.build_with_edited_files(self.project, self.policies, drafts)
         })
@@ -160,10 +168,15 @@ impl OverlayFixAttempt<'_> {
                 }
             }
         }
-        let writes: Vec<FileWrite> = in_place_edits.iter().map(|edit| edit.write.clone()).collect();
-        in_place_edits.retain(|InPlaceEdit { write, .. }| {
-            writes.iter().all(|other| !is_same_address(&other.address, &write.address) || other.value == write.value)
-        });
+        // Display names are ignored, because a file may have several.
+        let place_of = |write: &FileWrite| (write.address.file.clone(), write.address.nested_paths.clone());
+        let (mut values, mut conflicts) = (BTreeMap::new(), BTreeSet::new());
+        for InPlaceEdit { write, .. } in &in_place_edits {
+            if values.insert(place_of(write), &write.value).is_some_and(|other| *other != write.value) {
+                conflicts.insert(place_of(write));
+            }
+        }
+        in_place_edits.retain(|edit| !conflicts.contains(&place_of(&edit.write)));
         in_place_edits
     }
 
@@ -180,6 +193,8 @@ impl OverlayFixAttempt<'_> {
         let Ok(build) = subject.build_with_edited_files(self.project, self.policies, &edits.drafts) else {
             return Ok(());
         };
+        let list = subject.overlay.find_insertion_point_for_new_patches();
+        let mut files = NewPatchFiles::default();
         for changed in &subject.fixes.changed {
             let missing = changed.list_changes_missing_from_build(&build);
             if missing.is_empty() {
@@ -193,9 +208,9 @@ impl OverlayFixAttempt<'_> {
             if subject.would_patch_contain_substituted_variable(&missing) {
                 return Err(fail("a patch would repeat a text with `${…}`, which Flux may then fill in".to_owned()));
             }
-            let list = subject.overlay.find_insertion_point_for_new_patches();
-            let list =
-                list.ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
+            let list = list
+                .as_ref()
+                .ok_or_else(|| fail("the object that deploys it is not written out in a file".to_owned()))?;
             if let Some(reason) = self.locks.explain_why_file_is_locked(&list.address) {
                 return Err(fail(reason));
             }
@@ -203,8 +218,8 @@ impl OverlayFixAttempt<'_> {
                 &subject.to_patch_target_name(&changed.name, &list.name_prefix_and_suffix),
                 &missing,
             );
-            let file = edits.add_patch_to_kustomization(&list, &patch);
-            let file = file.ok_or_else(|| fail(format!("the `patches` of {} can't be edited", list.address.name)))?;
+            let file = edits.add_patch_to_kustomization(&mut files, list, &patch);
+            let file = file.ok_or_else(|| fail(explain_uneditable_patches(list)))?;
             for difference in missing {
                 let (object, at, file) = (changed.name.clone(), difference.to_json_pointer(), Arc::clone(&file));
                 let (is_new, repeats_source) = (!list.is_inline, difference.needs_patch_repeating_whole_value());
@@ -219,6 +234,10 @@ impl OverlayFixAttempt<'_> {
                 });
             }
         }
+        if let Some(list) = list.filter(|_| !files.entries.is_empty()) {
+            let fail = || OverlayFailure { subject: index, object: None, reason: explain_uneditable_patches(&list) };
+            edits.drafts.extend_list(&list.address.join_keys(&["patches"]), files.entries).ok_or_else(fail)?;
+        }
         Ok(())
     }
 }
@@ -226,12 +245,10 @@ impl OverlayFixAttempt<'_> {
 impl OverlayEdits {
     /// Writes a value into the draft of its file. Returns false if the file can't be read or edited there.
     fn try_write_value(&mut self, write: &FileWrite) -> bool {
-        let YamlAddress { file, name, nested_paths: hops } = &write.address;
-        let text = self.drafts.get(file).or(self.base.get(file)).cloned().or_else(|| read_file_text(file));
-        let Some(edited) = text.and_then(|text| set_value_in_yaml_text(&text, hops, &write.value)) else {
+        let YamlAddress { file, name, .. } = &write.address;
+        if !self.drafts.try_write_value(&self.base, &write.address, &write.value) {
             return false;
-        };
-        self.drafts.insert(file.clone(), edited);
+        }
         self.names.entry(file.clone()).or_insert_with(|| Arc::clone(name));
         true
     }
@@ -240,6 +257,7 @@ impl OverlayEdits {
     /// patch.
     fn add_patch_to_kustomization(
         &mut self,
+        files: &mut NewPatchFiles,
         list: &PatchInsertionPoint,
         patch: &NewKustomizePatch,
     ) -> Option<Arc<str>> {
@@ -251,22 +269,29 @@ impl OverlayEdits {
         let numbered = (2..100).map(|number| format!("{}-{number}.yaml", patch.file_stem));
         let file_name = std::iter::once(format!("{}.yaml", patch.file_stem)).chain(numbered).find(|file_name| {
             let file = address.file.with_file_name(file_name);
-            fs::symlink_metadata(&file).is_err() && !self.drafts.contains_key(&file)
+            fs::symlink_metadata(&file).is_err() && !self.drafts.contains(&file)
         })?;
         let file = address.file.with_file_name(&file_name);
         let name: Arc<str> = Path::new(&*address.name).with_file_name(&file_name).display().to_string().into();
-        let uses_crlf = read_file_text(&address.file)?.contains("\r\n");
-        if !self.try_write_value(&FileWrite { address, value: json!({"path": file_name, "target": patch.target}) }) {
-            return None;
+        let value = json!({"path": file_name, "target": patch.target});
+        if files.uses_crlf.is_some() {
+            files.entries.push(value);
+        } else {
+            files.uses_crlf = Some(read_file_text(&address.file)?.contains("\r\n"));
+            self.try_write_value(&FileWrite { address, value }).then_some(())?;
         }
-        self.drafts.insert(file.clone(), if uses_crlf { text.replace('\n', "\r\n") } else { text });
+        self.drafts.create_file(file.clone(), if files.uses_crlf? { text.replace('\n', "\r\n") } else { text });
         self.names.insert(file, Arc::clone(&name));
         Some(name)
     }
 }
 
+fn explain_uneditable_patches(list: &PatchInsertionPoint) -> String {
+    format!("the `patches` of {} can't be edited", list.address.name)
+}
+
 /// Removes the in-place edits that seem to break one overlay's build, or have no effect on it. `build` is `None` if the
-/// build failed.
+/// build failed. The edits are sorted by overlay.
 fn drop_edits_contradicted_by_build(
     in_place_edits: &mut Vec<InPlaceEdit>,
     subject_index: usize,
@@ -280,10 +305,13 @@ fn drop_edits_contradicted_by_build(
         Err(VerificationFailure::Object(object)) => (object, Pointer::root()),
         // Errors about findings are ignored, because findings may still change when the patches are added.
         _ => {
-            return in_place_edits.retain(|InPlaceEdit { subject, object, difference, .. }| {
+            let start = in_place_edits.partition_point(|edit| edit.subject < subject_index);
+            let end = in_place_edits.partition_point(|edit| edit.subject <= subject_index);
+            let ineffective = in_place_edits.extract_if(start..end, |InPlaceEdit { object, difference, .. }| {
                 let built = build.find_object(object).and_then(|object| difference.to_json_pointer().find(object));
-                *subject != subject_index || built.is_some_and(|built| *built != difference.old)
+                built.is_none_or(|built| *built == difference.old)
             });
+            return ineffective.for_each(drop);
         }
     };
     let sources =
@@ -297,11 +325,6 @@ fn drop_edits_contradicted_by_build(
     if let Some(is_suspect) = suspicions.into_iter().find(|is_suspect| in_place_edits.iter().any(is_suspect)) {
         in_place_edits.retain(|edit| !is_suspect(edit));
     }
-}
-
-/// Returns true if both addresses are the same place. Display names are ignored, because a file may have several.
-fn is_same_address(address: &YamlAddress, other: &YamlAddress) -> bool {
-    address.file == other.file && address.nested_paths == other.nested_paths
 }
 
 fn is_address_inside(inner: &YamlAddress, outer: &YamlAddress) -> bool {

@@ -58,8 +58,8 @@ pub(super) fn find_in_place_write(
             write => fallback = write.filter(is_editable).or(fallback),
         }
     }
-    let mut texts = pieces.filter_by_kind(FragmentKind::ConfigMapFile).filter(|piece| *piece.value == difference.old);
-    let write = texts.next().map(|piece| FileWrite { address: piece.address.clone(), value: difference.new.clone() });
+    let file = difference.old.as_str().and_then(|text| pieces.find_config_map_file(text));
+    let write = file.map(|piece| FileWrite { address: piece.address.clone(), value: difference.new.clone() });
     write.filter(is_editable).or(fallback)
 }
 
@@ -168,7 +168,7 @@ fn apply_change_to_text_with_variables(written: &str, old: &str, new: &str) -> O
 /// Returns the edit of the Flux substitution variable, if `written` consists only of a `${…}` reference to it.
 fn edit_flux_variable(pieces: &OverlayFragments, written: &Value, difference: &FieldDifference) -> Option<FileWrite> {
     let name = written.as_str()?.strip_prefix("${")?.strip_suffix('}')?.split([':', '=']).next()?;
-    let variables = pieces.filter_by_kind(FragmentKind::Variables).next()?;
+    let variables = pieces.find_flux_variables()?;
     let is_source =
         variables.value.get(name).is_some_and(|value| scalar_to_string(value) == scalar_to_string(&difference.old));
     let value = Value::from(scalar_to_string(&difference.new));

@@ -7,6 +7,7 @@
 mod account;
 mod attempt;
 mod difference;
+mod drafts;
 mod first_request;
 mod in_place;
 mod locks;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::account::{builds_on, list_applied_fixes_for_summary, list_edited_files};
 use super::attempt::{OverlayFailure, OverlayFixAttempt};
 use super::difference::FieldDifference;
+use super::drafts::OverlayDrafts;
 use super::first_request::ServerId;
 use super::locks::OverlayFileLocks;
 use super::new_patch::NewKustomizePatch;
@@ -15,7 +16,7 @@ use crate::fix::plan::{AppliedFileFix, PlannedFindingKey};
 use crate::fix::run::FixRunOutcome;
 use crate::fix::selection::FixSelection;
 use crate::fix::unproved_patch::UnprovedPatch;
-use crate::manifests::{DocumentId, EditedFileContents, Project};
+use crate::manifests::{DocumentId, Project};
 use crate::policy::Policies;
 
 /// The result of fixing all overlays. The `usize` in each key is an index into `Project::renderings`.
@@ -82,12 +83,12 @@ pub(in crate::fix) fn fix_overlays(
             }
         }
         allow_random_fields_of_charts(&mut subjects, project, policies);
-        let locks = OverlayFileLocks { editable: editable_files, overlays: &project.overlays };
+        let locks = OverlayFileLocks::new(editable_files, &project.overlays);
         let attempt = OverlayFixAttempt { project, policies, locks, subjects: &subjects };
         let failure = match attempt.edit_files_and_verify_builds() {
             Ok(edits) => {
                 let Some(files) = list_edited_files(&edits) else { break };
-                let locks = OverlayFileLocks { editable: editable_files, overlays: &project.overlays };
+                let locks = OverlayFileLocks::new(editable_files, &project.overlays);
                 for subject in &subjects {
                     fixed.outcome.added_memory = fixed.outcome.added_memory.saturating_add(subject.fixes.added_memory);
                     fixed.written_fixes.extend(subject.fixes.applied.keys().map(|key| (subject.index, key.clone())));
@@ -115,7 +116,7 @@ pub(in crate::fix) fn fix_overlays(
 fn allow_random_fields_of_charts(subjects: &mut [OverlayToFix], project: &Project, policies: &Policies) {
     // A chart may generate random passwords, so a second build shows which fields differ without any edit.
     for subject in subjects.iter_mut().filter(|subject| subject.overlay.uses_helm_charts()) {
-        if let Ok(second_build) = subject.build_with_edited_files(project, policies, &EditedFileContents::new()) {
+        if let Ok(second_build) = subject.build_with_edited_files(project, policies, &OverlayDrafts::default()) {
             subject.fixes.proof.allow_randomly_generated_fields(&second_build);
         }
     }
@@ -127,7 +128,7 @@ fn record_abandoned_fixes(
     subject: &OverlayToFix,
     previous_changes: &[ObjectWithPlannedChanges],
 ) {
-    let dropped = previous_changes.iter().filter(|old| subject.fixes.changed.iter().all(|kept| kept.id != old.id));
+    let dropped = previous_changes.iter().filter(|old| subject.fixes.find_changed(old.id).is_none());
     fixed.outcome.unproved_patches.extend(dropped.filter_map(|changed| build_patch_to_paste(subject, changed)));
     fixed
         .abandon_reasons
@@ -174,10 +175,10 @@ fn abandon_fixes_causing_failure(subjects: &mut [OverlayToFix], failure: &Overla
     if failed.abandon_workload_fixes(failure.object.as_deref(), &failure.reason) {
         return vec![failed.index];
     }
-    let overlay = Arc::clone(&failed.overlay);
+    let inputs = failed.inputs.clone();
     // A new patch can only have changed the failed overlay through one of its bases, so the bases are tried first.
-    let is_base = |subject: &OverlayToFix| builds_on(&overlay, &subject.overlay);
-    let is_related = |subject: &OverlayToFix| overlay.list_input_paths().any(|file| subject.reads_file(file));
+    let is_base = |subject: &OverlayToFix| builds_on(&inputs, &subject.overlay);
+    let is_related = |subject: &OverlayToFix| !inputs.is_disjoint(&subject.inputs);
     let relations: [&dyn Fn(&OverlayToFix) -> bool; 2] = [&is_base, &is_related];
     for is_culprit in relations {
         let mut culprits = Vec::new();

@@ -1,12 +1,13 @@
 //! One Kustomize overlay that is being fixed: its planned fixes, and its cached builds with edited files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value;
 
 use super::difference::{FieldDifference, list_field_differences, paths_overlap_ignoring_indices};
+use super::drafts::OverlayDrafts;
 use super::first_request::{OverlayServer, ServerId, list_redis_containers};
 use crate::fix::finding_id::FindingId;
 use crate::fix::plan::{AppliedFileFix, PlannedFindingKey, PlannedFixes};
@@ -29,7 +30,7 @@ pub(super) struct OverlayToFix {
     pub(super) pieces: OverlayFragments,
     pub(super) servers: Vec<OverlayServer>,
     /// The objects that the overlay's `helmCharts` generate.
-    chart_objects: Vec<ObjectRef>,
+    chart_objects: BTreeSet<ObjectRef>,
     pub(super) fixes: OverlayFixes,
     /// The workloads that are not fixed, each with the reason. The reason is empty for a workload that Flux or Argo CD
     /// may patch.
@@ -38,12 +39,16 @@ pub(super) struct OverlayToFix {
     pub(super) reaches_other_overlays: bool,
     /// The names of all objects that the overlay builds.
     names: Vec<ObjectRef>,
+    /// The number of those objects with each kind and name.
+    namesakes: BTreeMap<(String, String), usize>,
+    pub(super) inputs: BTreeSet<PathBuf>,
     builds: Mutex<BTreeMap<EditedFileContents, BuildResult>>,
 }
 
 /// The fixes that are planned for one overlay's build.
 pub(super) struct OverlayFixes {
     pub(super) applied: BTreeMap<PlannedFindingKey, AppliedFileFix>,
+    /// Sorted by `id`.
     pub(super) changed: Vec<ObjectWithPlannedChanges>,
     pub(super) proof: RenderingVerifier,
     /// The findings that must no longer appear after the files are edited.
@@ -63,6 +68,10 @@ pub(super) struct ObjectWithPlannedChanges {
 }
 
 impl OverlayFixes {
+    pub(super) fn find_changed(&self, id: DocumentId) -> Option<&ObjectWithPlannedChanges> {
+        self.changed.get(self.changed.binary_search_by_key(&id, |changed| changed.id).ok()?)
+    }
+
     /// Applies the fixes to `set` to record their changes, and then restores `set`. `newly_limited` has the servers
     /// that get their first memory limit in any overlay.
     fn plan_in_memory(
@@ -135,8 +144,12 @@ impl OverlayToFix {
         set: &mut ManifestSet,
         (policies, selection): (&Policies, &FixSelection),
     ) -> Self {
-        let (pieces, names) =
-            (overlay.read_source_fragments(), set.list_objects().map(|(name, _)| name.clone()).collect());
+        let pieces = overlay.read_source_fragments();
+        let names: Vec<ObjectRef> = set.list_objects().map(|(name, _)| name.clone()).collect();
+        let mut namesakes = BTreeMap::new();
+        for name in &names {
+            *namesakes.entry((name.kind.clone(), name.name.clone())).or_default() += 1;
+        }
         let servers = list_redis_containers(set, &pieces, policies);
         let fixes = OverlayFixes::plan_in_memory(set, (policies, selection), &servers, &BTreeSet::new());
         let given_up = selection.skipped.iter().map(|id| (*id, String::new())).collect();
@@ -147,6 +160,7 @@ impl OverlayToFix {
         let from_charts = chart_documents.map(|document| document.name.clone()).collect();
         Self {
             index: rendering_index,
+            inputs: overlay.list_input_paths().map(Path::to_owned).collect(),
             overlay,
             pieces,
             servers,
@@ -155,6 +169,7 @@ impl OverlayToFix {
             abandoned_workloads: given_up,
             reaches_other_overlays: false,
             names,
+            namesakes,
             builds: Mutex::default(),
         }
     }
@@ -175,7 +190,7 @@ impl OverlayToFix {
     /// Lists the servers that get their first memory limit from the planned fixes.
     pub(super) fn list_servers_getting_first_memory_limit(&self) -> impl Iterator<Item = &ServerId> {
         let limited = self.servers.iter().filter(|server| {
-            let changed = self.fixes.changed.iter().find(|changed| changed.id == server.document);
+            let changed = self.fixes.find_changed(server.document);
             changed
                 .is_some_and(|changed| !server.has_memory_limit(&changed.old) && server.has_memory_limit(&changed.new))
         });
@@ -183,7 +198,7 @@ impl OverlayToFix {
     }
 
     pub(super) fn reads_file(&self, file: &Path) -> bool {
-        self.overlay.list_input_paths().any(|input| input == file)
+        self.inputs.contains(file)
     }
 
     /// Abandons the fixes of the workload `failed_object`, or else of the workloads whose fixes change that object, or
@@ -235,8 +250,8 @@ impl OverlayToFix {
         let is_generated = rendered.kind == "ConfigMap" && self.pieces.find_base_resource(rendered).is_none();
         let name = strip_kustomize_hash_suffix(&rendered.name).filter(|_| is_generated).unwrap_or(&rendered.name);
         let name = name.strip_prefix(prefix).and_then(|name| name.strip_suffix(suffix)).unwrap_or(name);
-        let namesakes = self.names.iter().filter(|other| other.kind == rendered.kind && other.name == rendered.name);
-        let namespace = if namesakes.count() > 1 { rendered.namespace.as_str() } else { "" };
+        let namesakes = self.namesakes.get(&(rendered.kind.clone(), rendered.name.clone()));
+        let namespace = if namesakes.is_some_and(|count| *count > 1) { rendered.namespace.as_str() } else { "" };
         ObjectRef::new(&rendered.api_version, &rendered.kind, namespace, name)
     }
 
@@ -245,11 +260,9 @@ impl OverlayToFix {
         &self,
         project: &Project,
         policies: &Policies,
-        drafts: &EditedFileContents,
+        drafts: &OverlayDrafts,
     ) -> BuildResult {
-        let is_beside = |file: &Path| self.overlay.list_input_paths().any(|input| input.parent() == file.parent());
-        let mut relevant_drafts = drafts.clone();
-        relevant_drafts.retain(|file, _| if file.exists() { self.reads_file(file) } else { is_beside(file) });
+        let relevant_drafts = drafts.list_for_inputs(&self.inputs);
         if relevant_drafts.is_empty() && !self.overlay.uses_helm_charts() {
             return Ok(Arc::new(self.fixes.proof.before.clone()));
         }
@@ -265,19 +278,12 @@ impl OverlayToFix {
     /// Argo CD Applications their former content.
     fn parse_build_output(&self, project: &Project, mut text: String) -> ManifestSet {
         let mut set = project.overlays.parse_build_output(&self.overlay, &text);
-        let names: Vec<ObjectRef> = set.list_objects().map(|(name, _)| name.clone()).collect();
-        let mut is_renamed = false;
-        for new in names.iter().filter(|name| name.kind == "ConfigMap" && !self.names.contains(name)) {
-            let mut removed = self.names.iter().filter(|old| old.kind == new.kind && !names.contains(old));
-            if let Some(old) = removed.find(|old| {
-                strip_kustomize_hash_suffix(&old.name)
-                    .is_some_and(|stem| strip_kustomize_hash_suffix(&new.name) == Some(stem))
-            }) {
-                text = text.replace(&new.name, &old.name);
-                is_renamed = true;
+        let names: Vec<&ObjectRef> = set.list_objects().map(|(name, _)| name).collect();
+        let renamed = list_renamed_config_maps(&self.names, &names);
+        if !renamed.is_empty() {
+            for (new, old) in renamed {
+                text = text.replace(new, old);
             }
-        }
-        if is_renamed {
             set = project.overlays.parse_build_output(&self.overlay, &text);
         }
         // An edit of a Kustomization or Application is verified by building the folder that it deploys.
@@ -292,4 +298,18 @@ impl OverlayToFix {
         }
         set
     }
+}
+
+/// Lists the new and the old name of each generated ConfigMap whose hash has changed.
+fn list_renamed_config_maps<'a>(old: &'a [ObjectRef], new: &[&'a ObjectRef]) -> Vec<(&'a str, &'a str)> {
+    let (before, after): (BTreeSet<_>, BTreeSet<_>) = (old.iter().collect(), new.iter().copied().collect());
+    let stem_of = |name: &'a ObjectRef| strip_kustomize_hash_suffix(&name.name).filter(|_| name.kind == "ConfigMap");
+    let mut removed = BTreeMap::new();
+    for name in old.iter().filter(|name| !after.contains(name)) {
+        if let Some(stem) = stem_of(name) {
+            removed.entry(stem).or_insert(name.name.as_str());
+        }
+    }
+    let added = new.iter().filter(|name| !before.contains(*name));
+    added.filter_map(|name| Some((name.name.as_str(), *removed.get(stem_of(name)?)?))).collect()
 }

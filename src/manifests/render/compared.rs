@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use super::helm::rendered_again::ReleaseEdits;
 use super::kustomize::kustomization::EditedFileContents;
@@ -23,7 +24,7 @@ impl Project {
     /// contributes to the set.
     pub(crate) fn render_again_if_set_uses_helm(&self, set: &ManifestSet) -> Option<ManifestSet> {
         if let Some(release) = self.releases.list().iter().position(|release| release.is_source_of_rendering(set)) {
-            let unedited = ReleaseEdits { release, files: &BTreeMap::new(), inline: BTreeMap::new() };
+            let unedited = ReleaseEdits { release, files: &Arc::default(), inline: BTreeMap::new() };
             return self.releases.render_with_edits(&[unedited]).pop()?.ok();
         }
         let overlay = self.overlays.find_overlay_that_built(set).filter(|overlay| overlay.uses_helm_charts())?;

@@ -299,12 +299,16 @@ impl PatchTarget {
 /// Returns true if the kind or name `pattern` of a patch target may match `text`. Kustomize treats the pattern as a
 /// regular expression that must match the whole text.
 pub(crate) fn may_match_target_pattern(pattern: &str, text: &str) -> bool {
-    if pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') && !text.contains('$') {
+    if is_literal_target_pattern(pattern) && !text.contains('$') {
         return pattern.is_empty() || pattern == text;
     }
     is_template_placeholder(pattern.trim_end_matches('$'))
         || is_template_placeholder(text)
         || Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(text))
+}
+
+pub(crate) fn is_literal_target_pattern(pattern: &str) -> bool {
+    pattern.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
 }
 
 /// Returns true if a Kustomize patch's label `selector` may match `labels`; false only if a `key=value` of the selector

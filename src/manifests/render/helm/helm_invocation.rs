@@ -64,7 +64,7 @@ pub(crate) struct HelmInvocation {
     /// The notes and assumptions about the rendering that are known before Helm runs.
     pub(crate) caveats: RenderCaveats,
     /// Edited file contents that replace the chart's files on disk, by canonical path.
-    pub(crate) edited_files: BTreeMap<PathBuf, Arc<str>>,
+    pub(crate) edited_files: Arc<BTreeMap<PathBuf, Arc<str>>>,
     /// True if Helm is retried with placeholder values, and without failing templates that are unrelated to Redis, when
     /// the chart needs values that only the user's CI pipeline passes.
     pub(crate) tolerates_missing_values: bool,
@@ -86,7 +86,7 @@ impl HelmInvocation {
             fallback_location: None,
             application: None,
             caveats: RenderCaveats::default(),
-            edited_files: BTreeMap::new(),
+            edited_files: Arc::default(),
             tolerates_missing_values: false,
         }
     }

@@ -158,18 +158,36 @@ impl HelmRelease {
 
     /// Returns true if the file is one of the release's values files, or is part of its chart.
     pub(crate) fn depends_on_file(&self, canonical_path: &Path) -> bool {
-        let chart = self.invocation.local_chart();
-        let folders = chart
-            .into_iter()
-            .flat_map(|local| local.list_local_dependency_folders().into_iter().chain([local.folder.clone()]));
-        let mut inside = folders.filter_map(|folder| canonical_path.strip_prefix(folder.canonical).ok());
-        inside.any(is_chart_content_rather_than_extra_yaml)
-            || self.in_overlay.as_ref().is_some_and(|chart| chart.kustomization.canonical == canonical_path)
-            || self
-                .invocation
-                .values
-                .iter()
-                .any(|input| self.find_values_file(input).is_some_and(|file| file.canonical == canonical_path))
+        let [files, folders] = self.list_values_files_and_chart_folders();
+        files.iter().any(|file| file == canonical_path)
+            || Self::list_possible_chart_folders_of(canonical_path)
+                .any(|above| folders.iter().any(|folder| folder == above))
+    }
+
+    /// Lists the canonical paths of the release's values files, and those of the folders of its local charts.
+    pub(crate) fn list_values_files_and_chart_folders(&self) -> [Vec<PathBuf>; 2] {
+        let chart = self.invocation.local_chart().into_iter();
+        let folders =
+            chart.flat_map(|local| local.list_local_dependency_folders().into_iter().chain([local.folder.clone()]));
+        let files = self.invocation.values.iter().filter_map(|input| self.find_values_file(input));
+        let files = files.chain(self.in_overlay.iter().map(|chart| chart.kustomization.clone()));
+        [files.map(|file| file.canonical).collect(), folders.map(|folder| folder.canonical).collect()]
+    }
+
+    /// Lists the folders above a file that it would be a part of, if they were charts.
+    pub(crate) fn list_possible_chart_folders_of(file: &Path) -> impl Iterator<Item = &Path> {
+        file.ancestors().filter(|folder| file.strip_prefix(folder).is_ok_and(is_chart_content_rather_than_extra_yaml))
+    }
+
+    /// Returns the entries of `texts` for the files that the release depends on.
+    fn select_own_files<'a>(&self, texts: &'a BTreeMap<PathBuf, Arc<str>>) -> Vec<(&'a PathBuf, &'a Arc<str>)> {
+        let [files, folders] = self.list_values_files_and_chart_folders();
+        let mut own: Vec<_> = files.iter().filter_map(|file| texts.get_key_value(file)).collect();
+        for folder in folders {
+            let inside = texts.range(folder.clone()..).take_while(|(file, _)| file.starts_with(&folder));
+            own.extend(inside.filter(|(file, _)| self.depends_on_file(file)));
+        }
+        own
     }
 
     /// Returns the name of the release's chart as the manifest writes it; `None` for a local chart.
@@ -270,7 +288,7 @@ impl ChartFolder {
 pub(crate) struct ReleaseEdits<'a> {
     pub(crate) release: usize,
     /// The edited contents of files, by canonical path.
-    pub(crate) files: &'a BTreeMap<PathBuf, Arc<str>>,
+    pub(crate) files: &'a Arc<BTreeMap<PathBuf, Arc<str>>>,
     pub(crate) inline: BTreeMap<usize, Value>,
 }
 
@@ -284,6 +302,15 @@ pub(crate) struct HelmReleases {
 impl HelmReleases {
     pub(crate) fn list(&self) -> &[HelmRelease] {
         &self.all
+    }
+
+    /// Returns the position in `renderings` of each rendered release, by the index of the release.
+    pub(crate) fn locate_renderings(&self, renderings: &[ManifestSet]) -> BTreeMap<usize, usize> {
+        let origins = renderings.iter().enumerate().rev();
+        let positions: BTreeMap<_, _> =
+            origins.filter_map(|(at, set)| Some((Arc::as_ptr(set.origin()?), at))).collect();
+        let locate = |release: &HelmRelease| positions.get(&Arc::as_ptr(release.origin.as_ref()?)).copied();
+        self.all.iter().enumerate().filter_map(|(index, release)| Some((index, locate(release)?))).collect()
     }
 
     pub(crate) fn find_or_download_chart_folder(&self, release: &HelmRelease) -> Option<ChartFolder> {
@@ -313,6 +340,11 @@ impl HelmReleases {
     /// chart that no release uses, and one with the default values if this run used other values.
     pub(crate) fn add_hypothetical_releases_of_local_charts(&mut self) {
         let (mut assumed, mut visited) = (Vec::new(), BTreeSet::new());
+        let (mut used_files, mut charts) = (BTreeSet::new(), BTreeSet::new());
+        for [files, folders] in self.all.iter().map(HelmRelease::list_values_files_and_chart_folders) {
+            used_files.extend(files);
+            charts.extend(folders);
+        }
         for release in &self.all {
             let Some(chart) =
                 release.invocation.local_chart().filter(|local| visited.insert(local.folder.canonical.clone()))
@@ -320,7 +352,10 @@ impl HelmReleases {
                 continue;
             };
             for file in list_extra_values_files_in_chart(&chart.folder) {
-                if !self.all.iter().any(|other| other.depends_on_file(&file.canonical)) {
+                if !used_files.contains(&file.canonical)
+                    && !HelmRelease::list_possible_chart_folders_of(&file.canonical)
+                        .any(|folder| charts.contains(folder))
+                {
                     assumed.push(release.to_hypothetical_release_with_values(
                         format!("the chart with {}", file.display_name()),
                         vec![ValuesArgument::File(file)],
@@ -396,7 +431,7 @@ impl HelmReleases {
                 self.all.get(edits.release).filter(|release| release.has_values).ok_or("its values are not known")?;
             let anchor = release.location.clone();
             if let Some(chart) = &release.in_overlay {
-                let release_files = edits.files.iter().filter(|(file, _)| release.depends_on_file(file));
+                let release_files = release.select_own_files(edits.files).into_iter();
                 let drafts = release_files.map(|(file, text)| (file.clone(), text.to_string())).collect();
                 let origin = RenderingOrigin {
                     anchor: anchor.clone(),
@@ -406,7 +441,7 @@ impl HelmReleases {
                     .build_overlay_and_keep_chart_objects(&self.tools, drafts, origin)
                     .map_err(format_render_error);
             }
-            let mut invocation = HelmInvocation { edited_files: edits.files.clone(), ..release.invocation.clone() };
+            let mut invocation = HelmInvocation { edited_files: Arc::clone(edits.files), ..release.invocation.clone() };
             // An edit may change a template that would be omitted for missing values, so only a complete rendering can
             // verify the edit.
             invocation.tolerates_missing_values &= edits.files.is_empty() && edits.inline.is_empty();

@@ -1,34 +1,75 @@
 //! The template in the user's repository that a rendered object came from.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
 use super::actions::{ACTION_MASK, masked_text_may_render_as, overwrite_go_template_actions_with_filler};
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::trace::layer::YamlLayer;
 use crate::manifests::render::trace::matching::RenderedValue;
+use crate::manifests::render::trace::names::NameIndex;
 use crate::yaml::{Location, Span};
 
 /// The template functions and syntax through which a line may print Helm values that the line does not name.
 const INDIRECTIONS: [&str; 5] = ["include ", "template ", "tpl ", "index ", "$"];
+/// A template with fewer objects is parsed again for each place, so that a run with many charts does not hold them all.
+const MIN_KEPT_OBJECTS: usize = 8;
+
+/// The templates of one rendering that have many objects, by canonical path.
+#[derive(Default)]
+pub(crate) struct LargeTemplates(Mutex<BTreeMap<PathBuf, Arc<ParsedTemplate>>>);
+
+struct ParsedTemplate {
+    text: String,
+    objects: Vec<YamlLayer>,
+    /// The objects by the longest literal part of their name, under an empty kind and namespace.
+    names: NameIndex,
+}
 
 pub(crate) struct ChartTemplate {
     file: ReadablePath,
-    text: String,
+    parsed: Arc<ParsedTemplate>,
     /// The YAML document that renders the object, with its template actions masked; `None` if no such document parses.
     pub(crate) object: Option<YamlLayer>,
     /// True for a dependency's template, whose `.Values` are not those of the release.
     pub(crate) is_dependency: bool,
 }
 
+impl LargeTemplates {
+    fn find_or_parse(&self, file: &ReadablePath) -> Option<Arc<ParsedTemplate>> {
+        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(parsed) = lock().get(&file.canonical) {
+            return Some(Arc::clone(parsed));
+        }
+        let text = file.read_text()?;
+        let objects =
+            YamlLayer::parse_documents(&overwrite_go_template_actions_with_filler(&text), file.display_name());
+        let mut names = NameIndex::default();
+        for (position, object) in objects.iter().enumerate() {
+            let name = object.scalar_text_at("metadata/name");
+            names.insert("", "", name.split('_').max_by_key(|part| part.len()).unwrap_or_default(), position);
+        }
+        let parsed = Arc::new(ParsedTemplate { text, objects, names });
+        if parsed.objects.len() >= MIN_KEPT_OBJECTS {
+            lock().insert(file.canonical.clone(), Arc::clone(&parsed));
+        }
+        Some(parsed)
+    }
+}
+
 impl ChartTemplate {
     pub(crate) fn read_for_rendered_object(
+        templates: &LargeTemplates,
         template_file: ReadablePath,
         document: &ManifestDocument,
         is_dependency: bool,
     ) -> Option<Self> {
         let rendered = &document.name;
-        let text = template_file.read_text()?;
-        let mut objects =
-            YamlLayer::parse_documents(&overwrite_go_template_actions_with_filler(&text), template_file.display_name());
+        let parsed = templates.find_or_parse(&template_file)?;
+        let mut objects: Vec<&YamlLayer> =
+            parsed.names.list_within("", "", &rendered.name).into_iter().map(|at| &parsed.objects[at]).collect();
         objects.retain(|object| {
             let name = object.scalar_text_at("metadata/name");
             masked_text_may_render_as(&object.scalar_text_at("kind"), &rendered.kind)
@@ -42,13 +83,13 @@ impl ChartTemplate {
         let object = objects.into_iter().rev().max_by_key(|object| {
             (!object.scalar_text_at("kind").contains(ACTION_MASK), literal_name_length(object), is_alike(object))
         });
-        Some(Self { file: template_file, text, object, is_dependency })
+        Some(Self { file: template_file, object: object.cloned(), parsed, is_dependency })
     }
 
     /// Lists the keys of the Helm values that the template line at `location` prints; empty if the line may also print
     /// other values.
     pub(crate) fn list_helm_value_paths_printed_at(&self, location: &Location) -> Vec<Vec<String>> {
-        let line = self.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
+        let line = self.parsed.text.get(location.span.start.byte..).and_then(|rest| rest.lines().next());
         let line = line.unwrap_or_default().replace("$.Values", ".Values");
         if self.is_dependency || INDIRECTIONS.iter().any(|indirection| line.contains(indirection)) {
             return Vec::new();
@@ -58,11 +99,11 @@ impl ChartTemplate {
 
     /// Returns the location of the first `kind:` line that contains `kind`, or else the start of the template file.
     pub(crate) fn locate_kind_line(&self, kind: &str) -> Location {
-        let index = self.text.lines().position(|line| line.starts_with("kind:") && line.contains(kind));
+        let index = self.parsed.text.lines().position(|line| line.starts_with("kind:") && line.contains(kind));
         match index {
             Some(index) => Location {
                 file: self.file.display_name(),
-                span: Span::from_column_to_line_end(&self.text, index + 1, 1),
+                span: Span::from_column_to_line_end(&self.parsed.text, index + 1, 1),
             },
             None => self.file.first_line_location(),
         }
@@ -74,7 +115,7 @@ impl ChartTemplate {
         if sought.text.is_empty() {
             return None;
         }
-        let lines: Vec<&str> = self.text.lines().collect();
+        let lines: Vec<&str> = self.parsed.text.lines().collect();
         let mut positions = Vec::new();
         for (index, line) in lines.iter().enumerate() {
             let Some(offset) =
@@ -90,7 +131,7 @@ impl ChartTemplate {
             }
         }
         let [(line, column)] = positions.as_slice() else { return None };
-        let start = Span::from_column_to_line_end(&self.text, *line, *column).start;
+        let start = Span::from_column_to_line_end(&self.parsed.text, *line, *column).start;
         Some(Location { file: self.file.display_name(), span: Span { start, end: start.advanced_past(&sought.text) } })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::io::Write as _;
 use std::path::{Component, Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use serde_json::{Map, Value};
 
@@ -25,7 +25,8 @@ use crate::manifests::render::tools::command::{
 };
 use crate::manifests::render::tools::vetted_copy::{RenderInputCopier, create_file_with_parents};
 use crate::manifests::render::trace::layer::YamlLayer;
-use crate::manifests::render::trace::origin::{RenderingOrigin, SourceObject};
+use crate::manifests::render::trace::objects::{SourceObject, SourceObjects};
+use crate::manifests::render::trace::origin::RenderingOrigin;
 use crate::yaml::Location;
 
 /// A kustomization that can be built, with the files and charts that it refers to.
@@ -238,7 +239,7 @@ impl KustomizeOverlay {
         };
         let root = tools.create_temp_folder()?;
         let mut copier = RenderInputCopier::default();
-        copier.edited = drafts.iter().map(|(file, text)| (file.clone(), text.as_str().into())).collect();
+        copier.edited = Arc::new(drafts.iter().map(|(file, text)| (file.clone(), text.as_str().into())).collect());
         for (number, chart) in copy.charts.iter().enumerate() {
             if !build_plan.omits_chart(number) {
                 chart.source.copy_with_dependencies(
@@ -294,7 +295,7 @@ impl KustomizeOverlay {
     /// Reads the overlay's resources, patches and values into a `RenderingOrigin`, which traces findings in the build
     /// back to the user's files.
     pub(in crate::manifests::render) fn build_rendering_origin(&self) -> RenderingOrigin {
-        let mut origin = RenderingOrigin::new(self.location.clone());
+        let (mut origin, mut objects) = (RenderingOrigin::new(self.location.clone()), Vec::new());
         origin.charts = self
             .scan
             .copy
@@ -307,6 +308,7 @@ impl KustomizeOverlay {
         if let Some(FolderDeployer { options, file, .. }) = &self.deployer {
             add_inline_patches_and_overrides_to_origin(
                 &mut origin,
+                &mut objects,
                 options,
                 &KustomizeInput {
                     file: file.clone(),
@@ -321,17 +323,26 @@ impl KustomizeOverlay {
             match input.role {
                 InputRole::Kustomization => {
                     for fields in YamlLayer::read_documents(&input.file) {
-                        add_inline_patches_and_overrides_to_origin(&mut origin, &fields, input);
+                        add_inline_patches_and_overrides_to_origin(&mut origin, &mut objects, &fields, input);
                     }
                 }
                 InputRole::Resource | InputRole::Patch => {
-                    add_resources_or_patches_to_origin(&mut origin, YamlLayer::read_documents(&input.file), input);
+                    add_resources_or_patches_to_origin(
+                        &mut origin,
+                        &mut objects,
+                        YamlLayer::read_documents(&input.file),
+                        input,
+                    );
                 }
-                InputRole::ConfigMapFile => origin.generator_files.push(input.file.clone()),
+                InputRole::ConfigMapFile => {
+                    if let Some(text) = input.file.read_text() {
+                        origin.generator_files.entry(text).or_insert_with(|| input.file.display_name());
+                    }
+                }
                 InputRole::Values | InputRole::Plugin | InputRole::Other => {}
             }
         }
-        origin
+        RenderingOrigin { objects: SourceObjects::new(objects), ..origin }
     }
 }
 
@@ -350,6 +361,7 @@ fn scan_with_deployer_options(
 /// Adds the inline patches, images, replicas and ConfigMap generators of a kustomization to `origin`.
 fn add_inline_patches_and_overrides_to_origin(
     origin: &mut RenderingOrigin,
+    objects: &mut Vec<SourceObject>,
     fields: &YamlLayer,
     input: &KustomizeInput,
 ) {
@@ -357,6 +369,7 @@ fn add_inline_patches_and_overrides_to_origin(
         for patch in fields.list_items_at(field).into_iter().rev() {
             add_resources_or_patches_to_origin(
                 origin,
+                objects,
                 patch.subtree_at_path("patch").unwrap_or(patch).parse_embedded_yaml(),
                 input,
             );
@@ -367,7 +380,12 @@ fn add_inline_patches_and_overrides_to_origin(
     }
 }
 
-fn add_resources_or_patches_to_origin(origin: &mut RenderingOrigin, documents: Vec<YamlLayer>, input: &KustomizeInput) {
+fn add_resources_or_patches_to_origin(
+    origin: &mut RenderingOrigin,
+    objects: &mut Vec<SourceObject>,
+    documents: Vec<YamlLayer>,
+    input: &KustomizeInput,
+) {
     for layer in documents.into_iter().rev() {
         if layer.value.get("op").is_some() {
             origin.values.extend(
@@ -381,7 +399,7 @@ fn add_resources_or_patches_to_origin(origin: &mut RenderingOrigin, documents: V
         if !input.namespace.is_empty() {
             name.namespace.clone_from(&input.namespace);
         }
-        origin.objects.push(SourceObject { layer, name, is_patch: input.role != InputRole::Resource });
+        objects.push(SourceObject { layer, name, is_patch: input.role != InputRole::Resource });
     }
 }
 

@@ -2,6 +2,7 @@
 //! each with its address, so that `fix` can edit them. The list is a guess: only a second build proves that an edit
 //! took effect.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -10,9 +11,12 @@ use serde_json::Value;
 use super::kustomization::InputRole;
 use super::overlay::KustomizeOverlay;
 use crate::kubernetes::ObjectRef;
-use crate::manifests::render::gitops::patches::{may_match_label_selector, may_match_target_pattern};
+use crate::manifests::render::gitops::patches::{
+    is_literal_target_pattern, may_match_label_selector, may_match_target_pattern,
+};
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::manifests::render::trace::layer::YamlLayer;
+use crate::manifests::render::trace::names::NameIndex;
 use crate::policy::labels_of;
 
 /// The position of a value in a YAML text: a document and a path of keys inside that document.
@@ -58,7 +62,16 @@ pub(crate) struct OverlayFragment {
 
 /// The resources, patches and other source fragments of an overlay, in the reverse of the order in which Kustomize
 /// applies them.
-pub(crate) struct OverlayFragments(Vec<OverlayFragment>);
+#[derive(Default)]
+pub(crate) struct OverlayFragments {
+    all: Vec<OverlayFragment>,
+    resources: NameIndex,
+    /// The patches by the name that they select, under an empty kind. One that selects by a pattern has an empty name.
+    patches: NameIndex,
+    /// The first generator's file with each text.
+    files: BTreeMap<String, usize>,
+    variables: Option<usize>,
+}
 
 /// The position in the user's files at which `fix` adds a new patch to an overlay.
 pub(crate) struct PatchInsertionPoint {
@@ -93,13 +106,13 @@ impl YamlAddress {
 
 impl KustomizeOverlay {
     pub(crate) fn read_source_fragments(&self) -> OverlayFragments {
-        let mut fragments = OverlayFragments(Vec::new());
+        let mut fragments = OverlayFragments::default();
         if let Some((address, options)) = self.find_deployer_options_in_file() {
             let options = YamlLayer::new(options.into(), None);
             fragments.add_patches_of_kustomization(&options, &address, &self.folder, "");
             if let Some(variables) = options.subtree_at_path("postBuild/substitute") {
                 let address = address.join_keys(&["postBuild", "substitute"]);
-                fragments.0.push(OverlayFragment::new(FragmentKind::Variables, address, variables.value, ""));
+                fragments.push(OverlayFragment::new(FragmentKind::Variables, address, variables.value, ""));
             }
         }
         for input in &self.scan.inputs {
@@ -113,7 +126,7 @@ impl KustomizeOverlay {
                 }
                 InputRole::Resource => {
                     for (index, layer) in YamlLayer::read_documents(&input.file).into_iter().enumerate() {
-                        fragments.0.push(OverlayFragment::new(
+                        fragments.push(OverlayFragment::new(
                             FragmentKind::Resource,
                             address.join_document(index),
                             layer.value,
@@ -122,10 +135,14 @@ impl KustomizeOverlay {
                     }
                 }
                 InputRole::ConfigMapFile => {
-                    let text = input.file.read_text().map(|text| Arc::new(Value::from(text)));
-                    fragments.0.extend(
-                        text.map(|text| OverlayFragment::new(FragmentKind::ConfigMapFile, address, text, namespace)),
-                    );
+                    if let Some(text) = input.file.read_text() {
+                        fragments.push(OverlayFragment::new(
+                            FragmentKind::ConfigMapFile,
+                            address,
+                            Arc::new(text.into()),
+                            namespace,
+                        ));
+                    }
                 }
                 InputRole::Patch | InputRole::Plugin | InputRole::Values | InputRole::Other => {}
             }
@@ -178,25 +195,17 @@ impl OverlayFragment {
         ObjectRef::of(&self.value)
     }
 
-    /// Returns true if this fragment may describe the rendered object. Kustomize may have added a prefix and a suffix
-    /// to the object's name.
-    fn may_refer_to_rendered_object(&self, rendered: &ObjectRef) -> bool {
-        let own_name = self.object_name();
-        let namespace = if self.namespace.is_empty() { &own_name.namespace } else { &self.namespace };
-        own_name.kind == rendered.kind
-            && rendered.name.contains(&own_name.name)
-            && (self.kind != FragmentKind::Resource || namespace.is_empty() || *namespace == rendered.namespace)
-    }
-
     fn may_patch_rendered_object(&self, rendered: &Value, base_resource_name: Option<&str>) -> bool {
         let name = ObjectRef::of(rendered);
         if !self.namespace.is_empty() && self.namespace != name.namespace {
             return false;
         }
         let Some(target) = &self.target else {
-            return self.may_refer_to_rendered_object(&name)
-                && base_resource_name
-                    .is_none_or(|base_resource_name| self.object_name().name.contains(base_resource_name));
+            // Kustomize may have added a prefix and a suffix to the object's name.
+            let own = self.object_name();
+            return own.kind == name.kind
+                && name.name.contains(&own.name)
+                && base_resource_name.is_none_or(|base| own.name.contains(base));
         };
         may_match_target_pattern(&target.scalar_text_at("kind"), &name.kind)
             && base_resource_name
@@ -208,6 +217,28 @@ impl OverlayFragment {
 }
 
 impl OverlayFragments {
+    fn push(&mut self, fragment: OverlayFragment) {
+        let (position, own) = (self.all.len(), fragment.object_name());
+        match fragment.kind {
+            FragmentKind::Resource => {
+                let namespace = if fragment.namespace.is_empty() { &own.namespace } else { &fragment.namespace };
+                self.resources.insert(&own.kind, namespace, &own.name, position);
+            }
+            FragmentKind::MergePatch | FragmentKind::JsonPatchOperation => {
+                let name = match &fragment.target {
+                    Some(target) => Some(target.scalar_text_at("name")).filter(|name| is_literal_target_pattern(name)),
+                    None => Some(own.name),
+                };
+                self.patches.insert("", &fragment.namespace, &name.unwrap_or_default(), position);
+            }
+            FragmentKind::ConfigMapFile => {
+                self.files.entry(fragment.value.as_str().unwrap_or_default().to_owned()).or_insert(position);
+            }
+            FragmentKind::Variables => self.variables = Some(position),
+        }
+        self.all.push(fragment);
+    }
+
     fn add_patches_of_kustomization(
         &mut self,
         kustomization: &YamlLayer,
@@ -231,7 +262,7 @@ impl OverlayFragments {
                         FragmentKind::MergePatch
                     };
                     let fragment = OverlayFragment::new(kind, text.join_document(index), layer.value, namespace);
-                    self.0.push(OverlayFragment { target: entry.subtree_at_path("target"), ..fragment });
+                    self.push(OverlayFragment { target: entry.subtree_at_path("target"), ..fragment });
                 }
             }
         }
@@ -240,25 +271,32 @@ impl OverlayFragments {
     /// Returns the resource that a rendered object was built from; `None` if a generator or a chart produced the
     /// object.
     pub(crate) fn find_base_resource(&self, rendered: &ObjectRef) -> Option<&OverlayFragment> {
-        let bases = self.0.iter().filter(|fragment| {
-            fragment.kind == FragmentKind::Resource && fragment.may_refer_to_rendered_object(rendered)
-        });
-        bases.max_by_key(|fragment| fragment.object_name().name.len())
+        let bases = self.resources.list_within(&rendered.kind, &rendered.namespace, &rendered.name);
+        bases.into_iter().map(|at| &self.all[at]).max_by_key(|fragment| fragment.object_name().name.len())
     }
 
     /// Lists the patches that may apply to a rendered object, in reverse order of application, followed by the object's
     /// base resource.
     pub(crate) fn list_patches_and_base_of(&self, rendered: &Value) -> Vec<&OverlayFragment> {
-        let base = self.find_base_resource(&ObjectRef::of(rendered));
+        let object = ObjectRef::of(rendered);
+        let base = self.find_base_resource(&object);
         let name = base.map(|base| base.object_name().name);
-        let patches = self
-            .0
-            .iter()
-            .filter(|fragment| matches!(fragment.kind, FragmentKind::MergePatch | FragmentKind::JsonPatchOperation));
+        // Any target may select a name with a placeholder.
+        let candidates = if object.name.contains('$') {
+            self.patches.list_all("", &object.namespace).into_iter().collect()
+        } else {
+            self.patches.list_within("", &object.namespace, &object.name)
+        };
+        let patches = candidates.into_iter().map(|at| &self.all[at]);
         patches.filter(|patch| patch.may_patch_rendered_object(rendered, name.as_deref())).chain(base).collect()
     }
 
-    pub(crate) fn filter_by_kind(&self, kind: FragmentKind) -> impl Iterator<Item = &OverlayFragment> {
-        self.0.iter().filter(move |fragment| fragment.kind == kind)
+    /// Returns the first file of a `configMapGenerator` that has exactly this text.
+    pub(crate) fn find_config_map_file(&self, text: &str) -> Option<&OverlayFragment> {
+        self.all.get(*self.files.get(text)?)
+    }
+
+    pub(crate) fn find_flux_variables(&self) -> Option<&OverlayFragment> {
+        self.all.get(self.variables?)
     }
 }

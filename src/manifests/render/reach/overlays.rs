@@ -16,7 +16,7 @@ use crate::manifests::render::kustomize::overlay::KustomizeOverlay;
 use crate::manifests::render::obstacle::RenderError;
 use crate::manifests::render::tools::command::RenderTools;
 use crate::manifests::render::trace::layer::YamlLayer;
-use crate::manifests::render::trace::origin::may_render_as_name;
+use crate::manifests::render::trace::objects::may_render_as_name;
 
 const GENERATORS: [(&str, &str); 2] = [("/configMapGenerator", "ConfigMap"), ("/secretGenerator", "Secret")];
 

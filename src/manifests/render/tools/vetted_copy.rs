@@ -118,7 +118,7 @@ pub(crate) struct RenderInputCopier {
     /// True if the CRD schemas, which Helm is slow to parse, may be removed from templates.
     pub(crate) drops_schemas: bool,
     /// The edited contents that are written instead of the original files, keyed by canonical path.
-    pub(crate) edited: BTreeMap<PathBuf, Arc<str>>,
+    pub(crate) edited: Arc<BTreeMap<PathBuf, Arc<str>>>,
     entries: usize,
     bytes: u64,
 }

@@ -2,4 +2,6 @@
 
 pub(super) mod layer;
 pub(super) mod matching;
+pub(super) mod names;
+pub(super) mod objects;
 pub(super) mod origin;

@@ -9,13 +9,14 @@ use serde_json::{Value, json};
 
 use super::layer::{LineAndColumn, YamlLayer, YamlSource, child_by_key_or_index, find_value_by_keys, scalar_to_string};
 use super::matching::{RenderedValue, locate_best_matching_value, locate_matching_value_at};
+use super::objects::{SourceObject, SourceObjects, may_render_as_name};
 use crate::kubernetes::{ObjectRef, Place, Pointer};
 use crate::manifests::document::ManifestDocument;
 use crate::manifests::locate::locate_places;
 use crate::manifests::render::helm::actions::{ACTION_MASK, masked_text_may_render_as};
 use crate::manifests::render::helm::environment::GuessedEnvironment;
 use crate::manifests::render::helm::section::ValuesSectionSearch;
-use crate::manifests::render::helm::template::ChartTemplate;
+use crate::manifests::render::helm::template::{ChartTemplate, LargeTemplates};
 use crate::manifests::render::sources::paths::ReadablePath;
 use crate::policy::IgnoredRule;
 use crate::purpose::Purpose;
@@ -30,7 +31,7 @@ pub(crate) struct RenderingOrigin {
     /// The canonical paths, besides the file of `anchor`, by which plimsoll.toml can refer to this rendering.
     pub(crate) other_names: Vec<PathBuf>,
     /// The Kustomize resources and strategic merge patches.
-    pub(in crate::manifests::render) objects: Vec<SourceObject>,
+    pub(in crate::manifests::render) objects: SourceObjects,
     /// Chart values, JSON patches and the fields of kustomizations.
     pub(in crate::manifests::render) values: Vec<YamlLayer>,
     /// The origin of each `helmCharts` entry of an overlay, in order.
@@ -43,10 +44,11 @@ pub(crate) struct RenderingOrigin {
     pub(in crate::manifests::render) default_layer_count: usize,
     /// The guessed environment with whose values the chart was rendered, if any.
     pub(in crate::manifests::render) environment: Option<GuessedEnvironment>,
-    /// The files that ConfigMap generators read.
-    pub(in crate::manifests::render) generator_files: Vec<ReadablePath>,
+    /// The names of the files that ConfigMap generators read, by their text.
+    pub(in crate::manifests::render) generator_files: BTreeMap<String, Arc<str>>,
     /// The folder of the rendered chart; `None` unless the chart is the user's own.
     pub(in crate::manifests::render) chart: Option<ReadablePath>,
+    pub(in crate::manifests::render) templates: LargeTemplates,
     /// The folders of the chart's `file://` dependencies, keyed by dependency name.
     pub(in crate::manifests::render) dependencies: BTreeMap<String, ReadablePath>,
     /// The rules that the release's annotation switches off.
@@ -55,28 +57,21 @@ pub(crate) struct RenderingOrigin {
     pub(crate) purpose: Option<Purpose>,
 }
 
-/// A Kustomize resource or patch, as it is written in the user's files.
-pub(crate) struct SourceObject {
-    pub(crate) layer: YamlLayer,
-    /// The object's name, with the namespace that its kustomizations set.
-    pub(crate) name: ObjectRef,
-    pub(crate) is_patch: bool,
-}
-
 impl RenderingOrigin {
     pub(in crate::manifests::render) fn new(anchor: Location) -> Self {
         Self {
             anchor,
             other_names: Vec::new(),
-            objects: Vec::new(),
+            objects: SourceObjects::default(),
             values: Vec::new(),
             charts: Vec::new(),
             has_one_chart: false,
             chart_name: String::new(),
             default_layer_count: 0,
             environment: None,
-            generator_files: Vec::new(),
+            generator_files: BTreeMap::new(),
             chart: None,
+            templates: LargeTemplates::default(),
             dependencies: BTreeMap::new(),
             ignored: Vec::new(),
             purpose: None,
@@ -150,7 +145,7 @@ impl RenderingOrigin {
 
     /// Returns the file and the name of the resource from which Kustomize built the object `rendered`.
     pub(crate) fn find_file_and_name_of_base_resource(&self, rendered: &ObjectRef) -> Option<(Arc<str>, &ObjectRef)> {
-        let base = self.list_resource_and_patches_of(rendered).into_iter().find(|source| !source.is_patch)?;
+        let base = self.objects.list_resource_and_patches_of(rendered).into_iter().find(|source| !source.is_patch)?;
         Some((base.layer.locate_value(&[], None)?.file, &base.name))
     }
 
@@ -165,7 +160,9 @@ impl RenderingOrigin {
             return None;
         }
         let rendered_value = RenderedValue::new(document.load_object(), keys, line)?;
-        for patch in self.list_resource_and_patches_of(&document.name).into_iter().filter(|source| source.is_patch) {
+        for patch in
+            self.objects.list_resource_and_patches_of(&document.name).into_iter().filter(|source| source.is_patch)
+        {
             let (written, value) = follow_rendered_key_path_in_source(document.load_object(), &patch.layer.value, keys);
             if written.len() == keys.len() && are_equal_ignoring_scalar_type(value, rendered_value.value) {
                 return patch.layer.locate_value(&written, line);
@@ -181,7 +178,7 @@ impl RenderingOrigin {
         line: Option<LineAndColumn>,
     ) -> Option<Location> {
         let object: &Value = document.load_object();
-        let sources = self.list_resource_and_patches_of(&document.name);
+        let sources = self.objects.list_resource_and_patches_of(&document.name);
         let path = document.find_helm_template_path().unwrap_or_default();
         let template = self.read_helm_template(&path, document);
         let rendered_value = RenderedValue::new(object, keys, line);
@@ -197,13 +194,11 @@ impl RenderingOrigin {
                     return source.layer.locate_value(&written, line);
                 }
             }
-            let location = (self
-                .generator_files
-                .iter()
-                .find_map(|file| locate_value_if_it_equals_file_text(file, rendered_value, line)))
-            .or_else(|| self.locate_value_through_template(template.as_ref()?, object, keys, rendered_value))
-            .or_else(|| locate_best_matching_value(&self.values, rendered_value))
-            .or_else(|| template.as_ref()?.locate_unique_literal_value(rendered_value));
+            let location = self
+                .locate_generator_file(rendered_value, line)
+                .or_else(|| self.locate_value_through_template(template.as_ref()?, object, keys, rendered_value))
+                .or_else(|| locate_best_matching_value(&self.values, rendered_value))
+                .or_else(|| template.as_ref()?.locate_unique_literal_value(rendered_value));
             if location.is_some() {
                 return location;
             }
@@ -223,6 +218,13 @@ impl RenderingOrigin {
             written.locate_value(&follow_rendered_key_path_in_source(object, &written.value, keys).0, None)
         };
         in_values.or_else(in_template).or_else(|| Some(template.locate_kind_line(&document.name.kind)))
+    }
+
+    /// Locates a rendered value that equals the whole text of a generator's file.
+    fn locate_generator_file(&self, rendered_value: &RenderedValue, line: Option<LineAndColumn>) -> Option<Location> {
+        let (text, file) = self.generator_files.get_key_value(rendered_value.value.as_str()?)?;
+        let (line, column) = line.unwrap_or((1, None));
+        Some(Location { file: Arc::clone(file), span: Span::from_column_to_line_end(text, line, column.unwrap_or(1)) })
     }
 
     /// Locates a rendered value through its field in a Helm template: either a literal in the template, or the chart
@@ -268,26 +270,6 @@ impl RenderingOrigin {
         layers.find_map(|layer| layer.locate_value(&[], None))
     }
 
-    /// Returns the Kustomize resource and the patches of a rendered object. Kustomize may have added a prefix and a
-    /// suffix to the object's name.
-    fn list_resource_and_patches_of(&self, rendered: &ObjectRef) -> Vec<&SourceObject> {
-        let mut sources: Vec<&SourceObject> = self.objects.iter().collect();
-        sources.retain(|source| {
-            let ObjectRef { kind, namespace, .. } = &source.name;
-            *kind == rendered.kind
-                && (namespace.is_empty() || namespace.contains("${") || *namespace == rendered.namespace)
-        });
-        let resources = sources.iter().filter(|source| !source.is_patch);
-        let names: Vec<String> = resources.map(|source| source.name.name.clone()).collect();
-        let base_name = names.iter().filter(|name| rendered.name.contains(name.as_str())).max_by_key(|name| name.len());
-        let base_name = base_name.or_else(|| {
-            names.iter().filter(|name| may_render_as_name(name, &rendered.name)).max_by_key(|name| name.len())
-        });
-        // A patch is kept unless it names another resource, because a patch with a `target` may have any name.
-        sources.retain(|source| Some(&source.name.name) == base_name || !names.contains(&source.name.name));
-        sources
-    }
-
     /// Reads the template at `path`, as given in Helm's `# Source:` comment. A `file://` dependency lies outside the
     /// chart's folder.
     fn read_helm_template(&self, path: &str, rendered: &ManifestDocument) -> Option<ChartTemplate> {
@@ -297,14 +279,8 @@ impl RenderingOrigin {
             let (name, path) = dependency?;
             self.dependencies.get(name)?.join_without_leaving_folder(path)
         });
-        ChartTemplate::read_for_rendered_object(file?, rendered, dependency.is_some())
+        ChartTemplate::read_for_rendered_object(&self.templates, file?, rendered, dependency.is_some())
     }
-}
-
-/// Returns true if `written_name` may become `rendered_name` through a prefix, a suffix or variables such as `${APP}`.
-pub(crate) fn may_render_as_name(written_name: &str, rendered_name: &str) -> bool {
-    let mut literals = written_name.split("${").map(|part| part.split_once('}').map_or(part, |(_, literal)| literal));
-    !written_name.is_empty() && literals.all(|literal| rendered_name.contains(literal))
 }
 
 /// If `keys` point at a flag in an argument list, moves them to the flag's value, because a patch or a chart value may
@@ -384,17 +360,6 @@ fn locate_closest_parent_field(sources: &[&SourceObject], object: &Value, keys: 
     // A patch that shares only the path to `containers` does not concern this particular container.
     let is_inside = written.len() == keys.len() || written.iter().any(|key| key.parse::<usize>().is_ok());
     if source.is_patch && !is_inside { None } else { source.layer.locate_value(&written, None) }
-}
-
-/// Locates a rendered value that equals the whole text of `file`.
-fn locate_value_if_it_equals_file_text(
-    file: &ReadablePath,
-    rendered_value: &RenderedValue,
-    line: Option<LineAndColumn>,
-) -> Option<Location> {
-    let text = file.read_text().filter(|text| rendered_value.value.as_str() == Some(text.as_str()))?;
-    let (line, column) = line.unwrap_or((1, None));
-    Some(Location { file: file.display_name(), span: Span::from_column_to_line_end(&text, line, column.unwrap_or(1)) })
 }
 
 /// A YAML source that is an object among the manifests. The object may itself come from a rendering.
