@@ -20,7 +20,7 @@ const LARGE_BYTES: u64 = 256 << 20;
 const SMALLEST_SAFE_FIRST_LIMIT: u64 = 256 << 20;
 
 /// A change of a container's memory that is too risky to make without the user's consent. Amounts are in bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum LargeMemoryChange {
     /// The request would rise to the limit.
     ToLimit { request: u64, limit: u64 },

@@ -193,22 +193,27 @@ impl PlannedFixes {
         check_files: FileCheck,
     ) -> BTreeMap<DocumentId, Diagnostic> {
         // The files don't have this run's fixes yet, so an edit starts from the object that was read.
-        let check_changes_of = |owner: Option<DocumentId>| {
+        let check = |documents: &[DocumentId]| {
             let mut originals = BTreeMap::new();
-            for change in later.changes.iter().filter(|change| owner.is_none_or(|owner| owner == change.key.0)) {
-                let original = self.originals.get(&change.document).or(later.originals.get(&change.document));
-                originals.extend(original.map(|object| (change.document, Arc::clone(object))));
+            for document in documents {
+                let original = self.originals.get(document).or(later.originals.get(document));
+                originals.extend(original.map(|object| (*document, Arc::clone(object))));
             }
             check_files(set, &Self { originals, ..Self::default() })
         };
         let mut refusals = BTreeMap::new();
-        if check_changes_of(None).is_empty() {
+        if check(&later.changes.iter().map(|change| change.document).collect::<Vec<_>>()).is_empty() {
             return refusals;
         }
         // Each workload has its own command, which an error in another workload of the file does not stop.
-        let owners: BTreeSet<DocumentId> = later.applied.values().map(|applied| applied.owner).collect();
-        for owner in owners {
-            refusals.extend(check_changes_of(Some(owner)).into_iter().next().map(|error| (owner, error)));
+        let mut changed: BTreeMap<_, _> = later.applied.values().map(|applied| (applied.owner, Vec::new())).collect();
+        for change in &later.changes {
+            if let Some(documents) = changed.get_mut(&change.key.0) {
+                documents.push(change.document);
+            }
+        }
+        for (owner, documents) in changed {
+            refusals.extend(check(&documents).into_iter().next().map(|error| (owner, error)));
         }
         refusals
     }

@@ -131,16 +131,17 @@ impl FixRunOutcome {
     /// Writes the edited files to disk. A file that can't be replaced is reported as an error, and its fixes are
     /// dropped.
     pub(crate) fn write_files(&mut self) {
-        let results = map_in_parallel(&self.files, replace_file_atomically);
+        let (results, mut failed) = (map_in_parallel(&self.files, replace_file_atomically), BTreeSet::new());
         for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
             match result {
                 Ok(()) => self.files.push(file),
                 Err(cause) => {
                     self.refused.push(cause.to_diagnostic(&file.name));
-                    self.applied.retain(|applied| applied.changed_file != file.name);
+                    failed.insert(file.name);
                 }
             }
         }
+        self.applied.retain(|applied| !failed.contains(&applied.changed_file));
     }
 }
 

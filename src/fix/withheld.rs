@@ -12,7 +12,7 @@ use crate::patch::stages::stage_of_finding;
 use crate::rules::{Edit, SAVE, Stage};
 use crate::workload::Config;
 
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WithheldRiskyFix {
     pub(super) workload: ObjectRef,
     pub(super) file: Arc<str>,
@@ -23,7 +23,7 @@ pub(crate) struct WithheldRiskyFix {
     pub(super) risk: FileFixRisk,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FileFixRisk {
     LargeStep(LargeMemoryChange),
     /// The fix turns snapshots off, but other Helm values or an overlay may give the server a volume.
