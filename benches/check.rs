@@ -9,6 +9,8 @@ mod crowd;
 mod outputs;
 #[expect(dead_code, reason = "benches/cluster.rs uses the rest")]
 mod process;
+#[path = "check/rendered.rs"]
+mod rendered;
 
 use std::fs;
 use std::io::{self, Write};
@@ -114,6 +116,7 @@ fn measure_growth(output: &mut impl Write) -> io::Result<()> {
         }
         comparisons += &outputs::compare(work, &mut few)?;
     }
+    comparisons += &rendered::measure_overlay(output)?;
     writeln!(output, "\n{comparisons}")
 }
 
