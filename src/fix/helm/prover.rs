@@ -58,9 +58,9 @@ pub(super) struct EditVerifier<'a> {
 /// The indexes of the releases that read each canonical path.
 #[derive(Default)]
 struct Readers {
-    of_values_file: BTreeMap<PathBuf, Vec<usize>>,
-    of_chart_folder: BTreeMap<PathBuf, Vec<usize>>,
-    of_inline_values: BTreeMap<PathBuf, Vec<usize>>,
+    values_files: BTreeMap<PathBuf, Vec<usize>>,
+    chart_folders: BTreeMap<PathBuf, Vec<usize>>,
+    inline_values: BTreeMap<PathBuf, Vec<usize>>,
 }
 
 /// A release that was rendered with the edited files, and verified to be unharmed.
@@ -243,9 +243,9 @@ impl<'a> EditVerifier<'a> {
         let (mut changed, mut with_inline) = (BTreeSet::new(), BTreeSet::new());
         for (file, _) in new.0.iter().filter(|(file, text)| old.0.get(*file) != Some(*text)) {
             let folders = HelmRelease::list_possible_chart_folders_of(file);
-            changed.extend(folders.filter_map(|folder| readers.of_chart_folder.get(folder)).flatten());
-            changed.extend(readers.of_values_file.get(file).into_iter().flatten());
-            with_inline.extend(readers.of_inline_values.get(file).into_iter().flatten().copied());
+            changed.extend(folders.filter_map(|folder| readers.chart_folders.get(folder)).flatten());
+            changed.extend(readers.values_files.get(file).into_iter().flatten());
+            with_inline.extend(readers.inline_values.get(file).into_iter().flatten().copied());
         }
         changed.extend(with_inline.into_iter().filter(|index| {
             self.load_release_values(*index)
@@ -259,15 +259,15 @@ impl<'a> EditVerifier<'a> {
         for (index, release) in self.releases.list().iter().enumerate() {
             let [files, folders] = release.list_values_files_and_chart_folders();
             for file in files {
-                readers.of_values_file.entry(file).or_default().push(index);
+                readers.values_files.entry(file).or_default().push(index);
             }
             for folder in folders {
-                readers.of_chart_folder.entry(folder).or_default().push(index);
+                readers.chart_folders.entry(folder).or_default().push(index);
             }
             for file in
                 self.load_release_values(index).into_iter().flat_map(LayeredValues::list_files_with_inline_values)
             {
-                readers.of_inline_values.entry(file.to_owned()).or_default().push(index);
+                readers.inline_values.entry(file.to_owned()).or_default().push(index);
             }
         }
         readers
