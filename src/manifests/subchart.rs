@@ -38,9 +38,9 @@ impl ManifestSet {
     /// template in this rendering is named after them.
     pub(crate) fn list_redis_values_keys_ignored_by_chart(&self) -> Vec<&'static str> {
         let mut unread = SERVER_KEYS.to_vec();
-        for template in self.redis_candidate_documents().filter_map(ManifestDocument::find_helm_template_path) {
+        for template in self.redis_candidates_by_template().keys().flatten() {
             let path = template.split_once('/').map_or("", |(_, path)| path);
-            match list_subcharts_in_template_path(&template).first() {
+            match list_subcharts_in_template_path(template).first() {
                 Some(subchart) => unread.retain(|key| key != subchart),
                 None => unread.retain(|key| !path.contains(key)),
             }

@@ -49,6 +49,9 @@ struct NamespaceServices {
     index: OnceLock<ListIndex>,
 }
 
+/// The names of objects by the path of their Helm template, which is `None` if it is unknown.
+type NamesByTemplate = BTreeMap<Option<String>, Vec<String>>;
+
 /// A set of Kubernetes objects that are judged together: plain manifests, one rendering, or objects of a cluster.
 pub(crate) struct ManifestSet {
     /// The errors for files and documents that could not be read.
@@ -91,6 +94,7 @@ pub(crate) struct ManifestSet {
     redis_service_indices: OnceLock<HashMap<String, NamespaceServices>>,
     /// The indices of the `ExternalSecret` and `SealedSecret` objects, by the name of the Secret that they may create.
     secret_makers: OnceLock<HashMap<String, Vec<usize>>>,
+    by_template: OnceLock<NamesByTemplate>,
     /// The inputs of a rendering; `None` for plain manifests.
     origin: Option<Arc<RenderingOrigin>>,
 }
@@ -172,6 +176,7 @@ impl ManifestSet {
             by_service: OnceLock::new(),
             redis_service_indices: OnceLock::new(),
             secret_makers: OnceLock::new(),
+            by_template: OnceLock::new(),
             lists,
             origin: None,
         }
@@ -375,6 +380,17 @@ impl ManifestSet {
         kept.filter(|document| {
             Kind::of(&document.name)
                 .is_some_and(|kind| kind.template.is_some() || kind.is_redis_operator_custom_resource())
+        })
+    }
+
+    /// Returns the names of [`Self::redis_candidate_documents`], by the Helm template that rendered them.
+    pub(super) fn redis_candidates_by_template(&self) -> &NamesByTemplate {
+        self.by_template.get_or_init(|| {
+            let mut names = NamesByTemplate::new();
+            for document in self.redis_candidate_documents() {
+                names.entry(document.find_helm_template_path()).or_default().push(document.name.name.clone());
+            }
+            names
         })
     }
 

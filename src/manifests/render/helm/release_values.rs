@@ -58,38 +58,31 @@ impl ManifestSet {
                 let is_for_server = section.is_object()
                     && !is_redis_section_disabled(section)
                     && !has_nonempty_host_or_url_key(section);
-                if is_for_server
-                    && (subcharts.is_empty()
-                        || !self
-                            .redis_candidate_documents()
-                            .any(|workload| is_from_subchart_or_named_after_it(workload, parents, name)))
-                {
+                if is_for_server && (subcharts.is_empty() || !self.has_workload_for_subchart(parents, name)) {
                     prefixes.push(format!("{}{name}.", subchart_names_to_values_prefix(parents)));
                 }
             }
         }
         // If all Redis workloads come from this subchart, the chart is only a wrapper, and top-level values were
         // probably meant for Redis too.
-        let mut templates = self.redis_candidate_documents().filter_map(ManifestDocument::find_helm_template_path);
-        if !subcharts.is_empty() && templates.all(|template| list_subcharts_in_template_path(&template) == subcharts) {
+        let mut templates = self.redis_candidates_by_template().keys().flatten();
+        if !subcharts.is_empty() && templates.all(|template| list_subcharts_in_template_path(template) == subcharts) {
             prefixes.push(String::new());
         }
         prefixes
     }
-}
 
-/// Returns true if a workload comes from the subchart `name` below the chart path `parents`, or comes from that parent
-/// chart and has `name` in its own or its template's name.
-fn is_from_subchart_or_named_after_it(
-    workload: &ManifestDocument,
-    parent_charts: &[&str],
-    subchart_name: &str,
-) -> bool {
-    let template = workload.find_helm_template_path().unwrap_or_default();
-    match list_subcharts_in_template_path(&template).strip_prefix(parent_charts) {
-        Some([subchart, ..]) => *subchart == subchart_name,
-        Some([]) => template.contains(subchart_name) || workload.name.name.contains(subchart_name),
-        None => false,
+    /// Returns true if a workload comes from the subchart `name` below the chart path `parents`, or comes from that
+    /// parent chart and has `name` in its own or its template's name.
+    fn has_workload_for_subchart(&self, parents: &[&str], name: &str) -> bool {
+        self.redis_candidates_by_template().iter().any(|(template, workloads)| {
+            let template = template.as_deref().unwrap_or_default();
+            match list_subcharts_in_template_path(template).strip_prefix(parents) {
+                Some([subchart, ..]) => *subchart == name,
+                Some([]) => template.contains(name) || workloads.iter().any(|workload| workload.contains(name)),
+                None => false,
+            }
+        })
     }
 }
 
