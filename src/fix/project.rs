@@ -49,7 +49,6 @@ fn fix_manifests_and_overlays(
         .collect();
     let mut overlays = fix_overlays(project, editable_files, &patched, (policies, selection));
     outcome.append(std::mem::take(&mut overlays.outcome));
-    let mut over_quota: BTreeSet<_> = outcome.over_quota.iter().cloned().collect();
     let mut withheld: BTreeSet<_> = outcome.withheld.iter().cloned().collect();
     for (index, (rendering, patched)) in project.renderings.iter_mut().zip(patched).enumerate() {
         outcome.is_partial |= rendering.unread_redis_count > 0 || !rendering.list_unjudged_objects().is_empty();
@@ -57,7 +56,11 @@ fn fix_manifests_and_overlays(
         plan.apply_harmless_fixes(rendering, policies, selection);
         // A rendering is no file, so there is no text to check.
         outcome.next_runs.merge(plan.plan_follow_up_runs(rendering, policies, selection, &|_, _| Vec::new()));
-        outcome.over_quota.extend(plan.over_quota.drain(..).filter(|sentence| over_quota.insert(sentence.clone())));
+        for sentence in std::mem::take(&mut plan.over_quota) {
+            if !outcome.over_quota.contains(&sentence) {
+                outcome.over_quota.push(sentence);
+            }
+        }
         outcome.withheld.extend(plan.withheld.drain(..).filter(|fix| withheld.insert(fix.clone())));
         outcome.unfixed.append(&mut plan.unfixed);
         for needed in plan.revert_and_list_manual_fixes(rendering) {
