@@ -146,13 +146,7 @@ impl ManifestSet {
             .filter_map(|index| Some((index, documents.get(index)?)));
         let namesakes =
             DuplicateNameIndex::new(shared.map(|(index, document)| (index, &document.name, &*document.file)));
-        let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
-        for (index, document) in documents.iter().enumerate() {
-            match by_kind.get_mut(&document.name.kind) {
-                Some(indices) => indices.push(index),
-                None => drop(by_kind.insert(document.name.kind.clone(), vec![index])),
-            }
-        }
+        let by_kind = index_by_kind(&documents);
         let lists = Kind::all().iter().chain([&Kind::REDIS_CANDIDATES]).map(|kind| (kind, OnceLock::new())).collect();
         Self {
             diagnostics,
@@ -488,4 +482,15 @@ impl ManifestSet {
 
 fn file_and_line_of(diagnostic: &Diagnostic) -> (Option<&str>, Option<usize>) {
     (diagnostic.file.as_deref(), diagnostic.span.map(|span| span.start.line))
+}
+
+fn index_by_kind(documents: &[ManifestDocument]) -> HashMap<String, Vec<usize>> {
+    let mut by_kind: HashMap<String, Vec<usize>> = HashMap::new();
+    for (index, document) in documents.iter().enumerate() {
+        match by_kind.get_mut(&document.name.kind) {
+            Some(indices) => indices.push(index),
+            None => drop(by_kind.insert(document.name.kind.clone(), vec![index])),
+        }
+    }
+    by_kind
 }
