@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use jiff::Timestamp;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep_until, timeout};
 
@@ -17,7 +18,7 @@ use super::path::{HOOKS, Route, hook_of_plain_path, hook_of_token_path, route_wi
 use super::state::{StoredSecret, Webhook};
 use crate::engine::Hook;
 
-/// The least time between two reads of the webhook configurations, which any caller can cause.
+/// The least time between two reads of the webhook configurations and the Secret, which any caller can cause.
 const READ_INTERVAL: Duration = Duration::from_millis(200);
 /// The longest time for which a request waits for such a read. The API server waits three seconds for its answer.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,7 +90,7 @@ pub(crate) struct PathGuard {
     reads: Mutex<Reads>,
 }
 
-/// The direct reads of the webhook configurations.
+/// The direct reads of the webhook configurations and the Secret.
 struct Reads {
     next_at: Instant,
     /// The start and the result of the last one that succeeded.
@@ -132,9 +133,14 @@ impl PathGuard {
             sleep_until(reads.next_at).await;
             let started_at = Instant::now();
             reads.next_at = started_at + READ_INTERVAL;
-            let configurations = self.api.read_webhook_configurations().await.ok()?;
-            let webhooks: Vec<Webhook> = configurations.into_iter().flat_map(|each| each.webhooks).collect();
-            reads.last = Some((started_at, AnsweredPaths::new(None, &webhooks, 0)));
+            // The configurations may no longer name the path of a call that is under way, so the Secret counts too.
+            let (configurations, secret) = tokio::join!(self.api.read_webhook_configurations(), self.api.read_secret());
+            let webhooks: Vec<Webhook> = configurations.ok()?.into_iter().flat_map(|each| each.webhooks).collect();
+            let mut paths = AnsweredPaths::new(secret.ok().as_ref(), &webhooks, Timestamp::now().as_second());
+            if let Some((read_at, previous)) = &reads.last {
+                paths = paths.after(previous, *read_at);
+            }
+            reads.last = Some((started_at, paths));
         }
         reads.last.as_ref()?.1.find_route(path, called_at)
     }
