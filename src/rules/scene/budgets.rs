@@ -158,6 +158,32 @@ impl<'a> Scene<'a> {
         }
     }
 
+    /// Finds another workload that has or needs a budget, and whose Pods a new budget with this workload's selector would
+    /// cover too. A Pod with two budgets is never evicted.
+    pub(crate) fn find_other_workload_under_new_budget(&self) -> Option<ObjectRef> {
+        // An operator chooses the selector itself.
+        if self.component.is_some() || self.workload().operator.is_some() {
+            return None;
+        }
+        let own = &self.workload().object;
+        let selector = serde_json::json!({"matchLabels": json::at(self.object(), "/spec/selector/matchLabels")?});
+        let object = serde_json::json!({"spec": {"selector": selector}});
+        for other in self.search_redis_candidates(&Search::selected_by(&selector)) {
+            let pods = DisruptionBudget { object: &object }.count_selected_pods(&[other]).pods;
+            // An object with only a `generateName` may be this workload.
+            if pods == 0 || ObjectRef::of(other) == *own || text_at(other, "/metadata/name").is_empty() {
+                continue;
+            }
+            let labels = json::at(other, "/spec/template/metadata/labels").and_then(Value::as_object);
+            let search = Search::selecting(&own.namespace, labels);
+            let budgets = self.search_own_namespace(&Kind::POD_DISRUPTION_BUDGET, &search).found().unwrap_or_default();
+            if pods > 1 || budgets.into_iter().any(|object| DisruptionBudget { object }.selects_pods_of(other)) {
+                return Some(ObjectRef::of(other));
+            }
+        }
+        None
+    }
+
     /// Returns true if an operator sets the budget's numbers and the user can't change them. Only OpsTree's custom
     /// resources have a `pdb` block for these numbers.
     fn is_budget_controlled_by_operator(&self, budget: &Value) -> bool {

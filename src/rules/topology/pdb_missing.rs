@@ -2,6 +2,7 @@
 
 use crate::kubernetes::Pointer;
 use crate::operators::OperatorFeature;
+use crate::rules::advice::remedy::AdviceOption;
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::context::Context;
 use crate::rules::define::info::{Doors, FixSafety};
@@ -10,6 +11,7 @@ use crate::rules::define::registry::rule;
 use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::Finding;
 use crate::rules::finding::fix::Severity;
+use crate::rules::scene::Scene;
 use crate::workload::Workload;
 
 rule! {
@@ -61,7 +63,8 @@ rule! {
     ///
     /// ## Fix safety
     /// No automatic fix, but `fix --suggested` can write the advice. A budget can also block drains, so check how many
-    /// Pods may be down at once.
+    /// Pods may be down at once. A Pod with two budgets is never evicted, so `fix` writes none whose selector would also
+    /// match another Redis workload that has or needs one.
     ///
     /// ## Sources
     /// Kubernetes, "Specifying a Disruption Budget for your Application".
@@ -89,11 +92,26 @@ impl ModelRule for PdbMissing {
         let place = workload.place(Pointer::new("/spec/replicas"));
         findings.push(Self::finding(workload, "replicas", place, message).with_fix(AdviceStep::DisruptionBudget));
     }
+
+    fn check_scene(&self, scene: &Scene, findings: &mut Vec<Finding>) {
+        let earlier_count = findings.len();
+        self.check(scene.context(), findings, scene.workload());
+        if let Some(finding) = findings.get_mut(earlier_count)
+            && let Some(other) = scene.find_other_workload_under_new_budget()
+        {
+            let advice = format!(
+                "create a PodDisruptionBudget with maxUnavailable: 1, but give no Pod two budgets: this workload's \
+                 selector also matches {} {}",
+                other.kind, other.name
+            );
+            finding.set_fix(AdviceOption::from_decision_text(advice).into());
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::rules::testing::{finds, passes, shows};
+    use crate::rules::testing::{advises, finds, passes, shows};
     use crate::rules::topology::pdb_missing::PdbMissing;
 
     const SET: &str = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: cache, namespace: shop}, spec: {replicas: 2, \
@@ -114,6 +132,18 @@ mod tests {
         finds::<PdbMissing>(&with_budget("shop", "{matchLabels: {app: other}}"), "its 2 Pods");
         // A `policy/v1beta1` budget works only on some clusters, so the engine reports a missing input, not a finding.
         passes::<PdbMissing>(&with_budget("shop", "{}").replace("policy/v1,", "policy/v1beta1,"));
+    }
+
+    #[test]
+    fn advises_no_selector_that_gives_another_workload_two_budgets() {
+        let wide = SET.replace("replicas: 2,", "replicas: 2, selector: {matchLabels: {app: cache}},");
+        let single = SET.replace("name: cache", "name: other").replace("replicas: 2", "replicas: 1");
+        let single = single.replace("{app: cache}", "{app: cache, role: other}");
+        let budget = with_budget("shop", "{matchLabels: {role: other}}").replace(SET, &single);
+        advises::<PdbMissing>(&format!("{wide}\n---\n{budget}"), "also matches StatefulSet other");
+        for neighbour in [single, budget.replace("app: cache", "app: queue")] {
+            advises::<PdbMissing>(&format!("{wide}\n---\n{neighbour}"), "the Pods' labels as selector");
+        }
     }
 
     #[test]

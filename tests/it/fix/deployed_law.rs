@@ -233,6 +233,8 @@ fn suggested_fixes_are_safe_updates_for_sampled_releases() {
 #[ignore = "long: every fixture, case and saved chart under every profile and purpose"]
 fn suggested_fixes_are_safe_updates_for_all_manifests() {
     let mut files = list_manifests(&root().join("tests/fixtures"));
+    // This recording joins other fixtures, and no cluster could hold it: two of its StatefulSets would have one name.
+    files.retain(|file| !file.ends_with("post-renderer/bounded.yaml"));
     files.extend(list_manifests(&root().join("tests/data/cases")));
     files.extend(rendered_charts("all_manifests").into_iter().map(|chart| root().join(chart.path)));
     follow_manifests("all_manifests", &files, SETTINGS);

@@ -206,3 +206,15 @@ fn only_a_server_with_a_memory_limit_gets_a_first_cpu_request() {
         assert_eq!(said.contains("Left for you to decide"), !is_written, "{resources}: {said}");
     }
 }
+
+#[test]
+fn no_pod_gets_two_disruption_budgets() {
+    let pair = QUEUE.replace("  serviceName: jobs\n", "  replicas: 2\n");
+    let narrow = pair.replace("name: jobs", "name: mail").replace("{app: jobs}", "{app: jobs, queue: mail}");
+    let repository = Repository::new(&[("plimsoll.toml", SETTINGS), ("jobs.yaml", &format!("{pair}---\n{narrow}"))]);
+    let said = repository.plimsoll("fix . --suggested --new --rule pdb-missing").out;
+    assert_eq!(read(&repository, "jobs.yaml").matches("kind: PodDisruptionBudget").count(), 1, "{said}");
+    assert!(said.contains("also matches Deployment mail"), "{said}");
+    let checked = repository.check(". --all").out;
+    assert!(!checked.contains("pdb-blocks-drain"), "{checked}");
+}
