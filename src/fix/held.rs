@@ -84,6 +84,9 @@ fn write_reasons(
     }
     page.write_wrapped("Held back for the sake of a deployed server:", 0)?;
     reasons.iter().try_for_each(|reason| page.write_wrapped(reason, 2))?;
+    if servers.values().all(|held| held.run.is_some_and(|run| run.file_refusal.is_some())) {
+        return page.write_wrapped("No command can write these changes. If a server runs, take its steps first:", 0);
+    }
     writeln!(page.out, "If nothing runs yet, run `{} --new`.", to_printable_line(&command.whole))?;
     page.write_wrapped("Otherwise take each server's steps, and then run its command:", 0)
 }

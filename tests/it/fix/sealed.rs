@@ -49,6 +49,13 @@ fn encrypted_signed_or_generated_file_is_unchanged_and_its_fixes_are_printed() {
 }
 
 #[test]
+fn held_changes_of_an_encrypted_file_get_no_command() {
+    let settings = "profile = \"baseline\"\n";
+    let printed = Repository::new(&[("plimsoll.toml", settings), ("a.yaml", &encrypted())]).plimsoll("fix .").out;
+    assert!(printed.contains("No command can write these changes") && !printed.contains("--new"), "{printed}");
+}
+
+#[test]
 fn file_that_only_resembles_a_sealed_or_generated_file_is_fixed() {
     for (text, attributes) in [
         (encrypted().replace("    version: 3", "    mac_only_encrypted: true\n    version: 3"), ""),
