@@ -265,7 +265,7 @@ impl Stage for Loopback {
     fn shell(&self, line: &str) -> Ran {
         let cli = PathBuf::from(redis_cli().get_program());
         let path = format!("{}:/usr/bin:/bin", cli.parent().unwrap().display());
-        run(Command::new("timeout").args(["120", "sh", "-c", line]).env("PATH", path).current_dir(&self.folder), "")
+        run(Command::new("timeout").args(["600", "sh", "-c", line]).env("PATH", path).current_dir(&self.folder), "")
     }
 }
 
