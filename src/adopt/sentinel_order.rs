@@ -42,13 +42,18 @@ impl WorkloadAdoptionPlan {
             lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&replica.pod)));
             lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", replica.pod));
         }
+        // The Sentinels find a replica up to ten seconds late. One that they miss goes on following the old master.
+        lines.push(
+            "# Wait until `SENTINEL REPLICAS NAME` on each Sentinel lists the new Pods. `SENTINEL MASTERS` has the name."
+                .to_owned(),
+        );
         // The old master would accept writes for some seconds after the failover, and then drop them.
         lines.push(format!(
             "# On {}, run `CLIENT PAUSE 30000 WRITE` just before the next step. Writes to it then wait for 30 s, and so does \
              its change of role. Before Redis 6.2, stop the writers instead.",
             master.pod
         ));
-        lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat both after NOGOODSLAVE. `SENTINEL MASTERS` has the name.".to_owned());
+        lines.push("# On one Sentinel, run `SENTINEL FAILOVER NAME`, and repeat both after NOGOODSLAVE.".to_owned());
         lines.push(format!("# Wait until `INFO replication` on {} says master_link_status:up.", master.pod));
         lines.push(format!("kubectl delete pod {} {place}", quote_for_shell(&master.pod)));
         if is_on_delete {

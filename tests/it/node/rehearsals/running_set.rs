@@ -202,7 +202,7 @@ impl<'a> RunningSet<'a> {
     }
 
     /// Lists the addresses of the Pods whose names begin so.
-    fn list_addresses(&self, prefix: &str) -> Vec<String> {
+    pub(super) fn list_addresses(&self, prefix: &str) -> Vec<String> {
         let mut addresses = Vec::new();
         for pod in self.site.list("pods").unwrap_or_default() {
             let is_named = pod["metadata"]["name"].as_str().is_some_and(|name| name.starts_with(prefix));
@@ -230,7 +230,7 @@ impl<'a> RunningSet<'a> {
     }
 
     /// Succeeds if each Sentinel reaches the master and all its replicas.
-    pub(super) fn check_sentinels(&self) -> Result<(), String> {
+    fn check_sentinels(&self) -> Result<(), String> {
         let (prefix, port) = if self.release.is_some() { ("store", 26379) } else { ("watchers", 5000) };
         for address in self.list_addresses(prefix) {
             let (client, name) = (format!("timeout 10 redis-cli -h {address} -p {port}"), self.master_name());

@@ -29,14 +29,27 @@ fn await_reply(set: &RunningSet, place: &str, command: &str, words: &str) {
     });
 }
 
+/// Fails unless each Sentinel lists all servers but one, the master, at their present addresses.
+fn check_listed_replicas(set: &RunningSet) -> Result<(), String> {
+    let servers = set.list_addresses("store");
+    for sentinel in set.list_addresses("watchers") {
+        let line = format!("timeout 10 redis-cli -h {sentinel} -p 5000 SENTINEL REPLICAS {}", set.master_name());
+        let listed = set.site.shell(&line).stdout;
+        if servers.iter().filter(|server| !listed.contains(&format!("\nip\n{server}\n"))).count() > 1 {
+            return Err(listed);
+        }
+    }
+    Ok(())
+}
+
 /// Runs a printed command, or does what a printed comment asks for.
 fn take_step(set: &RunningSet, step: &str) {
     let wait = Regex::new(r"^# Wait until `([^`]+)` on (.+) says (\S+)\.$").unwrap();
     let run = Regex::new(r"^# On ([^,]+), run `([^`]+)`").unwrap();
     if let Some(found) = wait.captures(step) {
         await_reply(set, &found[2], &found[1], &found[3]);
-        // A Sentinel looks for new replicas every ten seconds, which is faster than a person but not than this test.
-        wait_until("the Sentinels to reach each server", PATIENCE, || set.check_sentinels());
+    } else if step.starts_with("# Wait until `SENTINEL REPLICAS NAME` on each Sentinel lists the new Pods.") {
+        wait_until("the Sentinels to list the new Pods", PATIENCE, || check_listed_replicas(set));
     } else if let Some(found) = run.captures(step) {
         await_reply(set, &found[1], &found[2], "OK");
     } else {
