@@ -143,7 +143,9 @@ fn list_commands(printed: &str) -> Vec<String> {
 
 /// Copies the lines of all decisions, and adds the probe that is advised in words.
 fn follow_decisions(set: &mut RunningSet) {
-    let printed = set.run("plimsoll fix . --suggested --details --diff");
+    let mut printed = set.run("plimsoll fix . --suggested --details --diff");
+    // Advice of low severity is printed only for a rule that is named.
+    printed += &set.run("plimsoll fix . --suggested --details --diff --rule exporter-missing");
     copy_lines(&mut set.site, &printed);
     if let Some((_, rest)) = printed.split_once("add a readinessProbe that runs `") {
         let script = format!("{} | grep -q PONG", rest.split('`').next().unwrap());
