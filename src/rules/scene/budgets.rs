@@ -60,7 +60,7 @@ impl DisruptionBudget<'_> {
     fn count_selected_pods(self, workloads: &[&Value]) -> SelectedPods {
         let mut selected = SelectedPods::default();
         for workload in workloads.iter().filter(|workload| self.selects_pods_of(workload)) {
-            if matches!(text_at(workload, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(workload).is_some() {
+            if is_counted_with_its_owner(workload) {
                 continue;
             }
             let replicas = json::at(workload, "/spec/replicas").filter(|replicas| !replicas.is_null());
@@ -79,6 +79,10 @@ impl DisruptionBudget<'_> {
             json::at(template, "/metadata/labels").and_then(Value::as_object),
         )
     }
+}
+
+fn is_counted_with_its_owner(workload: &Value) -> bool {
+    matches!(text_at(workload, "/kind"), "Pod" | "ReplicaSet") && find_controller_owner(workload).is_some()
 }
 
 #[derive(Clone, Copy, Default)]
@@ -168,12 +172,14 @@ impl<'a> Scene<'a> {
         let own = &self.workload().object;
         let selector = serde_json::json!({"matchLabels": json::at(self.object(), "/spec/selector/matchLabels")?});
         let object = serde_json::json!({"spec": {"selector": selector}});
+        let new_budget = DisruptionBudget { object: &object };
         for other in self.search_redis_candidates(&Search::selected_by(&selector)) {
-            let pods = DisruptionBudget { object: &object }.count_selected_pods(&[other]).pods;
             // An object with only a `generateName` may be this workload.
-            if pods == 0 || ObjectRef::of(other) == *own || text_at(other, "/metadata/name").is_empty() {
+            let may_be_own = ObjectRef::of(other) == *own || text_at(other, "/metadata/name").is_empty();
+            if may_be_own || is_counted_with_its_owner(other) || !new_budget.selects_pods_of(other) {
                 continue;
             }
+            let pods = new_budget.count_selected_pods(&[other]).pods;
             let labels = json::at(other, "/spec/template/metadata/labels").and_then(Value::as_object);
             let search = Search::selecting(&own.namespace, labels);
             let budgets = self.search_own_namespace(&Kind::POD_DISRUPTION_BUDGET, &search).found().unwrap_or_default();

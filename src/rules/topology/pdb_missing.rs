@@ -140,7 +140,9 @@ mod tests {
         let single = SET.replace("name: cache", "name: other").replace("replicas: 2", "replicas: 1");
         let single = single.replace("{app: cache}", "{app: cache, role: other}");
         let budget = with_budget("shop", "{matchLabels: {role: other}}").replace(SET, &single);
-        advises::<PdbMissing>(&format!("{wide}\n---\n{budget}"), "also matches StatefulSet other");
+        for neighbour in [budget.clone(), budget.replace("replicas: 1", "replicas: 0")] {
+            advises::<PdbMissing>(&format!("{wide}\n---\n{neighbour}"), "also matches StatefulSet other");
+        }
         for neighbour in [single, budget.replace("app: cache", "app: queue")] {
             advises::<PdbMissing>(&format!("{wide}\n---\n{neighbour}"), "the Pods' labels as selector");
         }
