@@ -44,7 +44,8 @@ impl WorkloadAdoptionPlan {
         }
         // The Sentinels find a replica up to ten seconds late. One that they miss goes on following the old master.
         lines.push(
-            "# Wait until `SENTINEL REPLICAS NAME` on each Sentinel lists the new Pods. `SENTINEL MASTERS` has the name."
+            "# Wait until `SENTINEL REPLICAS NAME` on each Sentinel lists the new Pods. Compare the addresses, because \
+             deleted Pods stay on that list. `SENTINEL MASTERS` has the name."
                 .to_owned(),
         );
         // The old master would accept writes for some seconds after the failover, and then drop them.
