@@ -31,7 +31,6 @@ spec:
     replica-smaller-than-master: warn
     replica-buffer-not-sized: off
     subscriber-buffer-not-sized: {action: mutate, otherwise: warn}
-    total-buffer-not-sized: off
     cache-never-evicts: {action: mutate, otherwise: warn}
     eviction-drops-data: warn
     cpu-request-low: audit

@@ -11,7 +11,7 @@ enforceLabel: ""
 profile: bounded
 # The memory limit of a new server that names no memory, such as 1Gi, or none. With "", the profile decides (docs/policies.md).
 defaultMemory: ""
-# Pins the rules to a version, such as "0.12", so that a newer rule only warns. Without a pin, the newest rules apply.
+# Pins the rules to a version, such as "0.13", so that a newer rule only warns. Without a pin, the newest rules apply.
 ruleset: ""
 # Where the profile writes its fixes: into the workload, or into its pods, which Argo CD does not take for drift (docs/tools.md).
 # A RedisPolicy inherits the profile, the ruleset and writeTo unless it names its own.

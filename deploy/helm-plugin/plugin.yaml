@@ -2,7 +2,7 @@
 apiVersion: v1
 type: postrenderer/v1
 name: plimsoll
-version: 0.12.0
+version: 0.13.0
 runtime: subprocess
 runtimeConfig:
   platformCommand:

@@ -54,7 +54,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
       containers:
         - name: plimsoll
-          image: plimsoll:0.12.0
+          image: plimsoll:0.13.0
           args:
             # The RedisPolicy objects of the cluster hold, and where none matches the profile bounded.
             - serve

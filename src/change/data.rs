@@ -15,6 +15,15 @@ pub(super) fn set_worst_data_outcome(change: &mut RedisChange, scene: &Scene) {
     let may_fail_over = scene.may_fail_over_during_restart();
     for succession in scene.list_server_changes() {
         let mut reason = find_reason_data_may_not_load(scene, &succession).map(str::to_owned);
+        if reason.is_none()
+            && change.restarts
+            && matches!(succession.data_outcome, PredictedDataOutcome::Loaded(_))
+            && let Some(cause) =
+                scene.scene_before_change().and_then(|old| old.find_why_final_save_is_missed(succession.old))
+        {
+            reason = Some(format!("{cause}, so the writes since the last snapshot are lost"));
+            change.misses_final_save = true;
+        }
         let (outcome, location) = match &succession.data_outcome {
             PredictedDataOutcome::Deleted(deletion) => {
                 reason = Some(deletion.to_string());
@@ -141,7 +150,7 @@ fn find_reason_data_may_not_load(scene: &Scene, succession: &ServerChange) -> Op
     if matches!(location.volume, DurableVolume::HostPath(_)) && !is_pod_pinned_to_same_node(scene) {
         return Some("the new Pod may start on another node");
     }
-    None
+    scene.find_why_files_are_not_found_again(succession.new?)
 }
 
 fn is_pod_pinned_to_same_node(scene: &Scene) -> bool {

@@ -5,9 +5,10 @@ use serde_json::Value;
 
 use super::differences::{ChangedObject, RandomFieldDetector, list_changed_objects, to_state_before_change};
 use super::effect::WorkloadUpdate;
+use super::harms::judge_harms_of_update;
 use super::new_findings::drop_and_count_preexisting_findings;
 use super::secrets::list_changed_secrets;
-use crate::engine::{Judged, extend_ignore_annotation, judge_manifest_change, with_pod_restart_change};
+use crate::engine::{Judged, extend_ignore_annotation, read_ignored_rule_ids, with_pod_restart_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
 use crate::policy::Policies;
@@ -33,7 +34,10 @@ impl JudgedEdit {
             (harm.finding.needs_consent || harm.finding.rule == *AOF_RULE) && harm.suppressed_by.is_none()
         });
         let rule_ids: Vec<&str> = harms.map(|harm| harm.finding.rule.as_str()).collect();
-        extend_ignore_annotation(edited.written_object(), &rule_ids)
+        let object = edited.written_object();
+        // If the annotation lists them already, it has accepted an earlier change, and needs a new reason.
+        let listed = || read_ignored_rule_ids(object).collect::<Vec<_>>().join(", ");
+        (!rule_ids.is_empty()).then(|| extend_ignore_annotation(object, &rule_ids).unwrap_or_else(listed))
     }
 }
 
@@ -84,9 +88,7 @@ fn judge_update(update: WorkloadUpdate, step: PodReplacement, policies: &Policie
     let replacement = (step == PodReplacement::Deletion || update.triggers_rollout()).then_some(step);
     let transition = Transition { replacement, changed_secrets: secrets, ..Transition::default() };
     let before = WorkloadBeforeChange { transition: Some(&transition), ..to_state_before_change(old) };
-    let harms = new.judge_with_and_suppress_ignored_findings(policies, |policies, component| {
-        judge_manifest_change(policies, component, before, new.inventory_without_operator_objects())
-    });
+    let harms = judge_harms_of_update((old, policies), (new, policies), before);
     let change = update.build_change_entry(new.source_file().to_owned(), before, &harms);
     JudgedEdit { change, harms, objects: update.objects.into_iter().map(|object| object.name).collect() }
 }

@@ -11,7 +11,8 @@ use crate::engine::{Judged, differ_only_in_owned_values, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::report::{ChangeKind, DataOutcome, RedisChange};
-use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange};
+use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange, has_lasting_volume};
+use crate::workload::Config;
 
 /// A workload before and after a manifest change, with the objects and Secrets that differ.
 pub(super) struct WorkloadUpdate<'a> {
@@ -44,6 +45,7 @@ pub(super) fn new_change_entry(workload: &ManifestWorkload, file: String, kind: 
         accepting_annotation: None,
         may_leave_no_master: false,
         has_sentinels_of_unknown_master: false,
+        misses_final_save: false,
         shares_folder: false,
         dissolves_cluster: false,
         notes: Vec::new(),
@@ -125,6 +127,7 @@ impl WorkloadUpdate<'_> {
             change.data = Some(DataOutcome::Untouched);
             self.add_changes_pending_restart(&mut change);
         }
+        self.note_config_maps_that_are_not_read_again(&mut change);
         set_worst_data_outcome(&mut change, &scene);
         // A workload without Pods has no keys in memory, and a component that its resource leaves out has no claim either.
         if old.workload.replicas.value() == Some(&0) {
@@ -173,6 +176,20 @@ impl WorkloadUpdate<'_> {
             _ => return,
         };
         change.notes.push(format!("{condition} running servers keep the old one and refuse each client that restarts"));
+    }
+
+    /// Says so if a changed redis.conf reaches only a server with an empty volume.
+    fn note_config_maps_that_are_not_read_again(&self, change: &mut RedisChange) {
+        let keeps_old_file =
+            self.new.workload.servers().any(|server| {
+                has_lasting_volume(server) && server.config.as_ref().is_some_and(Config::is_written_once)
+            });
+        let has_only_config = |object: &&ChangedObject| object.places.iter().all(|at| at.as_str().ends_with(".conf"));
+        for object in self.list_changed_startup_config_maps().filter(|_| keeps_old_file).filter(has_only_config) {
+            let name = describe_changed_object(object);
+            change.not_in_effect.retain(|pending| *pending != name);
+            change.notes.push(format!("the change of {name} has no effect, because the volume keeps its first copy"));
+        }
     }
 
     fn has_new_pod_template(&self) -> bool {

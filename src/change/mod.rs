@@ -11,6 +11,7 @@ mod dropped;
 mod edit;
 mod effect;
 mod elsewhere;
+mod harms;
 mod matching;
 mod new_findings;
 mod pairing;
@@ -275,12 +276,8 @@ fn judge_updated_workload(
         ..to_state_before_change(old_workload)
     };
     let stricter_policies = lost_purpose.as_ref().and_then(|lost| lost.policies.as_ref());
-    let harms = workload.judge_with_and_suppress_ignored_findings(
-        stricter_policies.unwrap_or(new.policies),
-        |policies, component| {
-            judge_manifest_change(policies, component, before, workload.inventory_without_operator_objects())
-        },
-    );
+    let policies = stricter_policies.unwrap_or(new.policies);
+    let harms = harms::judge_harms_of_update((old_workload, old.policies), (workload, policies), before);
     let under_old_purpose = stricter_policies.map(|policies| {
         [old_workload, workload].map(|side| judge_workloads(policies, std::slice::from_ref(side)).concat())
     });

@@ -33,6 +33,9 @@ impl ExplainCommand {
             let explanation = "is a custom rule: what it checks is in spec.customRules of RedisPolicy";
             return Err(CliError::Usage(format!("`{}` {explanation} {policy}", self.name)));
         }
+        if rules::DELETED.contains(&self.name.as_str()) {
+            return Err(CliError::Usage(format!("the rule `{}` has been deleted; CHANGELOG.md says why", self.name)));
+        }
         let Some(entry) = rules::entry(&self.name) else {
             let similar_ids = find_similar_rule_or_topic_names(&self.name);
             let guess = if similar_ids.is_empty() {

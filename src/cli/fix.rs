@@ -251,6 +251,7 @@ impl FixCommand {
         } else if let Some(stdin) = stdin {
             print_data(outcome.files.first().map_or(stdin, |file| &file.new_bytes))?;
         } else {
+            ignore_stop_signals();
             outcome.write_files();
             print_diagnostics(&outcome.refused);
             return print_to_stdout(|page| write_all(page, outcome, SummaryTense::Fixed));
@@ -261,6 +262,19 @@ impl FixCommand {
         let tense = if self.diff { SummaryTense::WouldFix } else { SummaryTense::Fixed };
         let _ = write_all(&mut Page::new(&mut stderr, width), outcome, tense).and_then(|()| stderr.flush());
         Ok(())
+    }
+}
+
+/// Lets the run end by itself, so that it leaves no half-edited chart and no temporary file.
+fn ignore_stop_signals() {
+    #[cfg(unix)]
+    if let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_io().build() {
+        use tokio::signal::unix::{SignalKind, signal};
+        let _entered = runtime.enter();
+        // A handler stays in place after its listener is gone.
+        for kind in [SignalKind::terminate(), SignalKind::interrupt()] {
+            let _ = signal(kind);
+        }
     }
 }
 
@@ -332,6 +346,7 @@ fn resolve_fixable_rule_id(id: &str, allows_suggestions: bool) -> Result<String,
     let problem = match rules::entry(rules::resolve_rule_alias(id)) {
         Some(entry) if allows_suggestions || fixable.contains(&entry.info.id) => return Ok(entry.info.id.to_owned()),
         Some(_) => "has no automatic fix",
+        None if rules::DELETED.contains(&id) => return Ok(id.to_owned()),
         None => "is not a rule",
     };
     Err(CliError::Usage(format!("--rule: `{id}` {problem}; these have one: {}", fixable.join(", "))))

@@ -133,8 +133,7 @@ impl SizeCommand {
                 let mut fragment = sizing::build_stateful_set_fragment(&sizes, &self.name);
                 if self.sizes_running_queue_or_store() {
                     set_ignore_annotation(&mut fragment.body, FIRST_BOUND_RULE);
-                    let remark =
-                        format!("{IGNORE} lets a first limit pass `check --before`. Remove it after the deploy.");
+                    let remark = format!("{IGNORE} lets a first limit pass `check --before`.");
                     fragment.comments.push(remark);
                 }
                 print_document_with_comments(&fragment)?;

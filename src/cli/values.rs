@@ -187,7 +187,7 @@ fn print_patch_and_list_omitted(given: &GivenWorkload, mut patch: Value) -> Resu
         print_yaml_comment(&format!("{name}: lines for its manifest; in Kustomize a patch of target {target}"))?;
     }
     if annotation.is_some() {
-        print_yaml_comment(&format!("{IGNORE} lets this change pass `check --before`. Remove it after the deploy."))?;
+        print_yaml_comment(&format!("{IGNORE} lets this change pass `check --before`."))?;
     }
     print_yaml_document(&patch)?;
     by_hand.iter().try_for_each(|value| print_yaml_comment(&value.advice))?;

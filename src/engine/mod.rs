@@ -68,7 +68,9 @@ pub(crate) use self::judge::ignore::{
     IGNORE_REASON, ignore_item_matches_rule, is_ignorable_rule_id, read_ignore_reason, read_ignored_rule_ids,
     shorten_ignore_reason,
 };
-pub(crate) use self::judge::ignore::{extend_ignore_annotation, set_ignore_annotation, unknown_words};
+pub(crate) use self::judge::ignore::{
+    extend_ignore_annotation, renew_ignore_reason, set_ignore_annotation, unknown_words,
+};
 pub(crate) use self::judge::provenance::Provenance;
 pub(crate) use self::judge::resource::{
     ResourceComponent, deduplicate_unused_ignore_findings, is_from_live_server_query, judge_component,

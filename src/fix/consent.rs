@@ -9,7 +9,7 @@ use super::plan::{AppliedFileFix, PlannedFixes};
 use super::selection::FixSelection;
 use super::verdict::judge_changed_workloads;
 use crate::change::RandomFieldDetector;
-use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
+use crate::engine::{extend_ignore_annotation, renew_ignore_reason, set_ignore_annotation};
 use crate::manifests::{DocumentId, ManifestSet};
 use crate::policy::Policies;
 use crate::rules::{AOF_RULE, AOF_WRITTEN, IGNORE};
@@ -45,10 +45,15 @@ impl PlannedFixes {
             };
             // The components of one resource share its annotation.
             let mut object = Value::clone(document.load_object());
-            let Some(value) = extend_ignore_annotation(&object, &value.split(", ").collect::<Vec<_>>()) else {
+            let value = if let Some(value) = extend_ignore_annotation(&object, &value.split(", ").collect::<Vec<_>>()) {
+                set_ignore_annotation(&mut object, &value);
+                value
+            } else if values.contains_key(&verdict.owner) {
                 continue;
+            } else {
+                renew_ignore_reason(&mut object);
+                value
             };
-            set_ignore_annotation(&mut object, &value);
             if let Some(old) = set.replace_object_and_return_previous(verdict.owner, Arc::new(object)) {
                 self.originals.entry(verdict.owner).or_insert(old);
             }
@@ -57,10 +62,7 @@ impl PlannedFixes {
         for applied in self.applied.values_mut() {
             // Only the first fix of a workload gets the note.
             if let Some(value) = values.remove(&applied.owner) {
-                applied.add_note(format!(
-                    "the annotation `{IGNORE}: {value}` lets this pass `check --before`. Remove it after the deploy, or it \
-                     accepts later changes too"
-                ));
+                applied.add_note(format!("the annotation `{IGNORE}: {value}` lets this change pass `check --before`"));
             }
         }
     }
@@ -71,7 +73,7 @@ impl AppliedFileFix {
     pub(super) fn ask_to_annotate_release(&mut self, value: &str) {
         self.add_note(format!(
             "so that this passes `check --before`, annotate the workload or its release with `{IGNORE}: {value}` and a \
-             `{IGNORE}-reason`, or add an `[[ignore]]` to plimsoll.toml. Remove that after the deploy"
+             new `{IGNORE}-reason`"
         ));
         if value.split(", ").any(|rule| rule == AOF_RULE) {
             self.add_note(format!(

@@ -23,13 +23,15 @@ pub(super) enum Danger {
     DataMayNotFit,
     /// The restart can lose keys of a server that is not known to be a cache. It has the purpose of a queue or a store.
     LosesData(Option<Purpose>),
+    /// The server would stop without a final save, and is not known to be a cache.
+    MissesFinalSave,
     /// The edit declares a cache, after which a restart or a maxmemory would be allowed to drop keys.
     DeclaresCache,
     LosesCluster,
     SharesFolder,
     /// The restart would undo `CONFIG SET appendonly yes`, which the user must run before a withheld suggestion.
     UndoesAofPrecaution,
-    /// The change would restart the server only to set CPU values or a default value.
+    /// The change would restart the server only for CPU values, a default value, or findings of severity info.
     NeedlessRestart,
     /// The server still needs a first or lower maxmemory, which would restart it again.
     WaitsForMaxmemory,
@@ -100,13 +102,14 @@ impl Danger {
                     "a restart can lose the data of a server that is not declared a cache (`{PURPOSE}: cache`)"
                 );
             }
+            Self::MissesFinalSave => "a server that makes no final save loses the writes since its last snapshot",
             Self::DeclaresCache => "a server that is declared a cache may lose its keys",
             Self::LosesCluster => "each node loses its nodes.conf with its Pod, so the restart leaves no Cluster",
             Self::SharesFolder => {
                 "a rolling update would put two servers on one folder, and lose the writes since the last snapshot"
             }
             Self::UndoesAofPrecaution => "a restart would undo `CONFIG SET appendonly yes`",
-            Self::NeedlessRestart => "a CPU value or a default is not worth a restart",
+            Self::NeedlessRestart => "a minor change is not worth a restart",
             Self::WaitsForMaxmemory => "a change waits for the maxmemory, so that the server restarts only once",
             Self::EvictionPolicyWithoutMaxmemory => "an eviction policy does nothing without a maxmemory",
             Self::MayLeaveNoMaster => "it is unknown which master the Sentinels watch, so a rollout may leave none",
@@ -131,6 +134,7 @@ impl Danger {
             Self::LosesData(None) => {
                 return format!("{MOVE}, or {}", Precaution::AcceptKeyLoss.format_instruction(true));
             }
+            Self::MissesFinalSave => "stop its writers and run `SAVE`",
             Self::DeclaresCache => "make sure that it is a cache",
             Self::LosesCluster => return Precaution::AcceptClusterLoss.format_instruction(false),
             Self::SharesFolder => "set the strategy to Recreate",

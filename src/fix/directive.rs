@@ -12,7 +12,7 @@ use super::round::{FixRound, ObjectAfterFix, PendingFileFix, list_referenced_con
 use super::words::{append_line, are_directive_values_equivalent, replace_directive_value};
 use crate::kubernetes::{Layered, ObjectRef, Place, Pointer, array_at, scalar_to_string};
 use crate::manifests::{DocumentId, ManifestWorkload, with_shared_models};
-use crate::rules::Edit;
+use crate::rules::{Edit, has_lasting_volume};
 use crate::workload::{Container, Delivery, Fact, Setting, Workload};
 
 /// The maximum number of edits that are tried for one directive. Each attempt parses the workload again.
@@ -45,6 +45,11 @@ pub(super) fn write_directive(
     let DirectiveToWrite { container, name, value } = directive;
     let server = selected.workload.workload.containers.iter().find(|server| server.name == container)?;
     let config = server.config.as_ref()?;
+    // A server that has run keeps its copy of such a file, so only its command line still reaches it.
+    if config.is_written_once() && has_lasting_volume(server) && !config.is_set_on_command_line(name) {
+        let is_option = matches!(*server.delivery_of(name), Delivery::Args | Delivery::Script | Delivery::Env(_));
+        return if is_option { write_by_delivery(round, selected, server) } else { None };
+    }
     let attempt = DirectiveWriter { round, due: selected, directive };
     if let Some(edited) = attempt.find_config_map_already_fixed() {
         return Some(edited);
@@ -67,6 +72,10 @@ pub(super) fn write_directive(
     if selected.chosen.needs_config_map {
         return None;
     }
+    write_by_delivery(round, selected, server)
+}
+
+fn write_by_delivery(round: &FixRound, selected: &PendingFileFix, server: &Container) -> Option<ObjectAfterFix> {
     let before = round.current_object(selected.owner)?;
     let mut object = selected.apply_to_copy(before)?;
     restore_trailing_whitespace_in_env(before, &mut object, &server.at.key("env"));

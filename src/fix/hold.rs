@@ -7,6 +7,7 @@ use super::danger::Danger;
 use super::finding_id::FindingId;
 use super::left::{UnfixedFinding, list_first_steps};
 use super::plan::{ObjectChangeByFix, PlannedFindingKey, PlannedFixes, to_planned_finding_key};
+use super::restart::is_minor_fix;
 use super::selection::FixSelection;
 use super::server::DeployedServer;
 use super::verdict::{
@@ -123,6 +124,12 @@ impl PlannedFixes {
         original
     }
 
+    fn is_minor(&self, change: &ObjectChangeByFix) -> bool {
+        self.applied
+            .get(&change.key)
+            .is_some_and(|applied| is_minor_fix(&applied.fixable.finding, &applied.chosen.edits))
+    }
+
     fn find_dangerous_changes(
         &self,
         set: &ManifestSet,
@@ -146,6 +153,13 @@ impl PlannedFixes {
         let changes = ChangesByDocument::new(&self.changes);
         for verdict in &mut verdicts {
             verdict.dangers.retain(|danger| !matches!(danger, Danger::NewFinding(id) if resolved.contains(id)));
+            if verdict.effect.restarts
+                && verdict.dangers.is_empty()
+                && selection.rules.is_empty()
+                && changes.list_affecting_workload(verdict).iter().all(|change| self.is_minor(change))
+            {
+                verdict.dangers.push(Danger::NeedlessRestart);
+            }
         }
         flag_sentinels_restarting_with_servers(&mut verdicts);
         for verdict in &mut verdicts {

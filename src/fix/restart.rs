@@ -7,7 +7,7 @@ use super::measure::read_nonzero_maxmemory_bytes;
 use crate::kubernetes::{Pointer, list_differing_fields};
 use crate::manifests::ManifestWorkload;
 use crate::redis::{Word, has_placeholder};
-use crate::rules::{MAXMEMORY_POLICY, StartVariant};
+use crate::rules::{self, Edit, Finding, MAXMEMORY_POLICY, Severity, StartVariant};
 use crate::workload::{Container, Topology, Workload};
 
 /// The eviction policy of a server that sets none.
@@ -30,6 +30,15 @@ pub(super) fn causes_needless_restart(old: &ManifestWorkload, new: &ManifestWork
         is_cpu_resource_change(place, old.object()) || (writes_default && is_field_that_may_deliver_directive(place))
     };
     (writes_default || !places.is_empty()) && places.iter().all(is_minor)
+}
+
+/// Returns true for a fix that is worth no restart by itself: one of a finding of severity info or about the CPU, or one
+/// that writes out the default eviction policy.
+pub(super) fn is_minor_fix(finding: &Finding, edits: &[Edit]) -> bool {
+    let is_added = rules::entry(&finding.rule).is_some_and(|entry| entry.info.adds_directive == Some(MAXMEMORY_POLICY));
+    finding.severity == Severity::Info
+        || rules::entry(&finding.rule).is_some_and(|entry| entry.info.group == "cpu")
+        || (is_added && matches!(edits, [Edit::Directive { value, .. }] if value == DEFAULT_EVICTION_POLICY))
 }
 
 /// Returns true if the edit gives a server its first eviction policy, which has no effect without a maxmemory.

@@ -27,7 +27,7 @@ pub(crate) struct RolloutEffect {
     /// The effect on the data; `None` if the data is untouched or there is none, as in a Sentinel.
     data: Option<DataOutcome>,
     pub(super) memory_check: Option<MemoryUsageCheck>,
-    restarts: bool,
+    pub(super) restarts: bool,
     pub(super) description: String,
 }
 
@@ -253,6 +253,9 @@ impl EditedWorkload<'_> {
         let is_in_doubt =
             change.data == Some(DataOutcome::Unknown) && change.data_reason.is_some() && !change.needs_measuring;
         if (empties || is_in_doubt) && !self.is_known_cache() {
+            if change.misses_final_save && !empties {
+                return Some(Danger::MissesFinalSave);
+            }
             let purpose = self.new.find_purpose(self.policies).filter(KnownPurpose::is_queue_or_store);
             return Some(Danger::LosesData(purpose.map(|purpose| purpose.value)));
         }

@@ -29,6 +29,7 @@ mod names;
 mod object;
 mod owner;
 mod parse;
+mod part_names;
 mod pod_facts;
 mod printable;
 mod proxied_clients;
@@ -87,6 +88,7 @@ pub(crate) use self::owner::{
     is_controlled_by_deployment_or_custom_resource, list_possible_owning_workloads,
 };
 pub(crate) use self::parse::{deserialize_object_without_managed_fields, parse_json_without_managed_fields};
+pub(crate) use self::part_names::{is_named_like_part, looks_like_shard_index, strip_role_suffix};
 pub(crate) use self::printable::{
     is_control_or_line_break_or_bidi_char, quote_for_shell, to_printable_line, to_printable_text_keeping_line_feeds,
 };

@@ -18,7 +18,7 @@ const PASSWORD_VARIABLES: [&str; 8] = [
     "AUTH",
 ];
 /// The environment variables in which images and charts name the ACL user that a server's password belongs to.
-const USER_VARIABLES: [&str; 4] = ["VALKEY_USER", "VALKEY_USERNAME", "REDIS_USER", "REDIS_USERNAME"];
+const USER_VARIABLES: [&str; 5] = ["VALKEY_USER", "VALKEY_USERNAME", "REDIS_USER", "REDIS_USERNAME", "VALKEYCLI_USER"];
 const SENTINEL_VARIABLES: [&str; 3] = ["REDIS_SENTINEL_PASSWORD", "VALKEY_SENTINEL_PASSWORD", "SENTINELAUTH"];
 /// The files from which valkey-helm's init container takes the password of the user `default`, in the order that it
 /// tries them.

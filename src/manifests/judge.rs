@@ -113,7 +113,7 @@ impl ManifestWorkload<'_> {
     }
 
     /// Lists the rules that the workload's release or the repository's settings switch off for this workload.
-    fn list_ignored_rules<'b>(&'b self, policies: &'b Policies) -> Vec<&'b IgnoredRule> {
+    pub(crate) fn list_ignored_rules<'b>(&'b self, policies: &'b Policies) -> Vec<&'b IgnoredRule> {
         let origin = self.inventory.manifest_set().origin();
         let mut ignored_rules: Vec<&IgnoredRule> = origin.into_iter().flat_map(|origin| &origin.ignored).collect();
         let file = origin.map_or(&*self.document.file, |origin| &*origin.anchor().file);

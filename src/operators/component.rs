@@ -51,8 +51,6 @@ pub(crate) struct Component {
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ComponentFacts {
-    /// True if the resource names no image, and the operator's default is Redis 6 in some of its versions.
-    pub(super) may_run_redis_6: bool,
     /// True if the operator never creates the StatefulSet's governing Service, and nothing depends on that Service.
     pub(super) lacks_governing_service: bool,
     /// True if the operator makes one Pod the master of the others.
@@ -126,7 +124,6 @@ impl Component {
             workload.topology = Topology::Sentinel;
         }
         let Some(server) = workload.containers.first_mut() else { return };
-        server.accepts_maxmemory_clients &= !self.facts.may_run_redis_6;
         let Some(config) = server.config.as_mut() else { return };
         for (name, value, field) in &self.facts.directives_set_at_runtime {
             config.override_directive(name, Some(value), &Place::new(self.resource.clone(), field.clone()));

@@ -2,9 +2,11 @@
 
 use serde_json::{Map, Value, json};
 
+use super::buffer_key::{self, BufferKey};
 use crate::kubernetes::{Pointer, scalar_to_string, text_at};
 use crate::redis::{
-    format_directive_as_command_line_arguments, is_buffer_limit_with_client_class, split_directive_name_and_value,
+    MAXMEMORY_CLIENTS, format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
+    split_directive_name_and_value,
 };
 
 /// The paths of the memory request and the memory limit within a container.
@@ -121,6 +123,11 @@ impl ResourceField {
         matches!(self.form, FieldForm::Lines(_) | FieldForm::Config)
     }
 
+    /// Returns true for a directive that a mark may list, but that Plimsoll no longer writes.
+    pub(crate) fn is_withdrawn(&self) -> bool {
+        self.name == MAXMEMORY_CLIENTS
+    }
+
     /// Returns the path that the field sets in a container, or the name of its directive.
     pub(crate) fn path_in_container_or_directive_name(&self) -> String {
         for (probe, custom) in PROBES {
@@ -157,6 +164,9 @@ impl ResourceField {
 
     /// Lists all values of the field, since a list may contain a directive more than once.
     pub(crate) fn read_all_values(&self, resource: &Value) -> Vec<Value> {
+        if let Some(key) = self.buffer_key() {
+            return key.read(resource);
+        }
         let found = self
             .path_segments()
             .into_iter()
@@ -174,6 +184,9 @@ impl ResourceField {
     /// Sets the field in `resource`, replacing the last occurrence if a list repeats the directive. Returns false, and
     /// changes nothing, if a value on the field's path has an unexpected JSON type.
     pub(crate) fn try_set_value(&self, resource: &mut Value, value: &Value) -> bool {
+        if let Some(key) = self.buffer_key() {
+            return key.write(resource, &scalar_to_string(value));
+        }
         let Some(place) = self.path_segments().into_iter().try_fold(resource, get_or_create_child) else {
             return false;
         };
@@ -203,6 +216,9 @@ impl ResourceField {
 
     /// Removes `value` from the field, and then removes any enclosing blocks that have become empty.
     pub(crate) fn remove_value_and_emptied_parent_blocks(&self, resource: &mut Value, value: &Value) {
+        if let Some(key) = self.buffer_key() {
+            return key.remove(resource, &scalar_to_string(value));
+        }
         let steps = self.path_segments();
         let Some(place) = steps.iter().copied().try_fold(&mut *resource, get_or_create_child) else { return };
         match place.as_array_mut().filter(|_| self.directive_list_pointer().is_some()) {
@@ -218,6 +234,15 @@ impl ResourceField {
         if let (Some(spec), [_, below @ ..]) = (resource.get_mut("spec"), steps.as_slice()) {
             remove_empty_values_along_path(spec, below);
         }
+    }
+
+    /// Returns the JSON pointer of the map `config`, if this is an output buffer's limit in it.
+    pub(crate) fn buffer_map_pointer(&self) -> Option<Pointer> {
+        self.buffer_key().map(|_| Pointer::new(buffer_key::MAP))
+    }
+
+    fn buffer_key(&self) -> Option<BufferKey<'_>> {
+        (self.form == FieldForm::Config).then(|| BufferKey::new(&self.name))?
     }
 
     /// Lists the keys from the root of the resource to the value, or to the list that contains the directive.

@@ -23,6 +23,8 @@ pub(crate) struct StartFile {
     pub(crate) init_container: &'static str,
     /// The environment variable from which that container writes a maxmemory before it includes the file.
     pub(crate) maxmemory_variable: &'static str,
+    /// The environment variable that makes that container expand `${NAME}` in the file, but not in those it includes.
+    pub(crate) expansion_variable: &'static str,
     /// A part of the name of the operator's own images, whose entrypoint writes the configuration.
     pub(crate) image: &'static str,
     /// The operator's feature gate that adds the init container.

@@ -7,6 +7,7 @@
 //!
 //! `docs/operators.md` lists each operator's behaviour, and the operator version that it was taken from.
 
+mod buffer_key;
 mod component;
 mod draft;
 mod dragonfly;

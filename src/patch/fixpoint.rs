@@ -5,15 +5,15 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::container_path;
-use super::delivery::directive::Directive;
-use super::delivery::put::add_directive_to_server;
+use super::delivery::directive::{DEFAULT_SAVE_POINTS, Directive};
+use super::delivery::put::{add_directive_to_server, lacks_save_points_for_argument};
 use super::edit::{self, TreeError};
 use super::ownership::MEMORY_LIMIT_PATH;
 use super::ownership::mark::{Entry, Key, Mark, are_equal_values_or_quantities};
 use super::ownership::owned::{directives_with_same_delivery, entry_as_directive};
 use super::stages::{group_by_stage, repeat_until_unchanged, stage_of_finding};
 use crate::kubernetes::{ObjectRef, Pointer, Quantity};
-use crate::rules::{Derived, Edit, Finding, Stage};
+use crate::rules::{Derived, Edit, Finding, SAVE, Stage};
 use crate::workload::Workload;
 
 /// A callback that returns the model of the object that is being fixed, and the findings to fix next.
@@ -181,6 +181,10 @@ impl FixWriter<'_> {
         let key = Key::directive(requested.container, requested.directive.name);
         if let Some(is_changed) = self.update_owned_directive(object, &key, requested) {
             return Ok(is_changed);
+        }
+        if key.path != SAVE && lacks_save_points_for_argument(object, workload, requested.container) {
+            let points = RequestedDirective { directive: DEFAULT_SAVE_POINTS, derived: None, ..*requested };
+            self.add_or_update_directive(object, workload, &points)?;
         }
         let Some(added) = add_directive_to_server(object, workload, requested.container, requested.directive)? else {
             return Ok(false);

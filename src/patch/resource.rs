@@ -70,11 +70,12 @@ pub(crate) fn has_marked_value(resource: &Value, field: &ResourceField, entry: &
 }
 
 /// Returns the entries whose whole list is missing, as when an older CRD lacks it and the API server has pruned it.
-/// No update adjusts such an entry, so the buffers are sized here for the present limit and image.
+/// No update adjusts such an entry, so the buffers are sized here for the present limit.
 pub(crate) fn read_entries_dropped_by_crd(resource: &Value) -> FieldEntries {
     let mut dropped = FieldMark::read(resource).waiting;
     dropped.retain(|field, _| {
         field.is_applied_without_restart()
+            && !field.is_withdrawn()
             && field.directive_list_pointer().is_some_and(|list| list.find(resource).is_none())
     });
     if !dropped.is_empty()
@@ -301,17 +302,27 @@ impl ResourceDraft {
         self
     }
 
-    /// Restores the order from `stored` in each list that contains owned directives, if nothing else in the list
-    /// differs. A different order in `command` would restart the Pods.
+    /// Restores the order and spelling from `stored` in each list or map that contains owned directives, if nothing
+    /// else in it differs. A different order in `command`, or another key in `config`, would restart the Pods.
     pub(crate) fn restore_stored_directive_order(&mut self, stored: &Value) {
         let owned = &self.field_mark.owned;
         let [new, old] = [&self.object, stored]
             .map(|object| Self::new(self.operator, object.clone()).with_entries_reverted(owned).object);
-        for at in
-            owned.keys().filter_map(ResourceField::directive_list_pointer).filter(|at| at.find(&new) == at.find(&old))
-        {
+        let places = owned.keys().filter_map(|field| field.directive_list_pointer().or(field.buffer_map_pointer()));
+        for at in places.filter(|at| at.find(&new) == at.find(&old)) {
             if let Some(list) = at.find(stored) {
                 let _ = edit::set(&mut self.object, &at, list.clone()); // The list exists, so this can't fail.
+            }
+        }
+    }
+
+    /// Writes each owned limit of an output buffer again if its map differs from the one in `stored`. A CRD may accept
+    /// a stored key only while the map stays as it is.
+    pub(crate) fn move_stored_buffer_keys(&mut self, stored: Option<&Value>) {
+        for (field, entry) in &self.field_mark.owned {
+            let Some(at) = field.buffer_map_pointer() else { continue };
+            if at.find(&self.object) != stored.and_then(|stored| at.find(stored)) {
+                field.try_set_value(&mut self.object, &entry.set);
             }
         }
     }

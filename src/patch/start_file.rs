@@ -1,5 +1,7 @@
 //! Gives an operator's Pod a configuration file for its start. The file is an annotation in a downward API volume. It
 //! takes the place of the owner's file and includes that last, so that the owner's directives win.
+//!
+//! A file whose variables the operator expands must keep its place. Such a Pod gets only a maxmemory, by a variable.
 
 use serde_json::{Value, json};
 
@@ -25,6 +27,8 @@ pub(crate) struct StartFilePlan {
     include: Option<String>,
     /// The owner's file, if the volume of the start file has to show it.
     copy: Option<ConfigMapKey>,
+    /// True if `variable` takes the maxmemory itself, and the Pod gets no file.
+    is_variable_only: bool,
 }
 
 struct ConfigMapKey {
@@ -43,6 +47,10 @@ impl StartFilePlan {
             return None;
         }
         let writer = init_at.as_ref().unwrap_or(&server_at).find(pod)?;
+        if let Some(init) = init_at.clone().filter(|_| may_expand_owners_file(pod, writer, file)) {
+            let (variable, containers) = (file.maxmemory_variable, vec![init]);
+            return Some(Self { variable, containers, include: None, copy: None, is_variable_only: true });
+        }
         let path = read_path(writer, file)?;
         let mut copy = None;
         let include = if path == PATH {
@@ -62,7 +70,7 @@ impl StartFilePlan {
             }
         };
         let containers = init_at.into_iter().chain([server_at]).collect();
-        Some(Self { variable: file.variable, containers, include, copy })
+        Some(Self { variable: file.variable, containers, include, copy, is_variable_only: false })
     }
 
     fn build_volume(&self) -> Value {
@@ -83,21 +91,40 @@ impl StartFilePlan {
         json!({"name": VOLUME, "projected": {"sources": sources}})
     }
 
-    /// Writes the file, with these lines before the owner's.
+    /// Writes the file, with these lines before the owner's. The first one is the maxmemory.
     pub(crate) fn write(&self, pod: &mut Value, lines: &[String]) -> Result<(), TreeError> {
+        if self.is_variable_only
+            && let Some((line, container)) = lines.first().zip(self.containers.first())
+        {
+            record_start_lines(pod, std::slice::from_ref(line))?;
+            return self.set_variable(pod, container, line.rsplit(' ').next().unwrap_or_default());
+        }
         record_start_lines(pod, &[lines, self.include.as_slice()].concat())?;
         add_unless_named(pod, &Pointer::new("/spec/volumes"), self.build_volume())?;
         for container in &self.containers {
             let mount = json!({"name": VOLUME, "mountPath": FOLDER, "readOnly": true});
             add_unless_named(pod, &container.key("volumeMounts"), mount)?;
-            let (env, variable) = (container.key("env"), json!({"name": self.variable, "value": PATH}));
-            match array_at(pod, env.as_str()).iter().rposition(|entry| entry["name"] == self.variable) {
-                Some(index) => edit::set(pod, &env.key(index), variable).map(drop)?,
-                None => add_unless_named(pod, &env, variable)?,
-            }
+            self.set_variable(pod, container, PATH)?;
         }
         Ok(())
     }
+
+    fn set_variable(&self, pod: &mut Value, container: &Pointer, value: &str) -> Result<(), TreeError> {
+        let (env, variable) = (container.key("env"), json!({"name": self.variable, "value": value}));
+        match array_at(pod, env.as_str()).iter().rposition(|entry| entry["name"] == self.variable) {
+            Some(index) => edit::set(pod, &env.key(index), variable).map(drop),
+            None => add_unless_named(pod, &env, variable),
+        }
+    }
+}
+
+/// Returns true unless the operator's init container certainly leaves the variables in the owner's file as they are.
+fn may_expand_owners_file(pod: &Value, init: &Value, file: &StartFile) -> bool {
+    let may_be_on = match array_at(init, "/env").iter().rfind(|entry| entry["name"] == file.expansion_variable) {
+        Some(entry) => !matches!(entry["value"].as_str(), Some("" | "false")),
+        None => !array_at(init, "/envFrom").is_empty(),
+    };
+    may_be_on && read_path(init, file).is_none_or(|path| path != PATH && may_mount(pod, init, path, true))
 }
 
 /// Writes the annotation that shows which directives a Pod has got for its start.
@@ -183,6 +210,7 @@ mod tests {
         default_path: "/conf/own.conf",
         init_container: "init",
         maxmemory_variable: "MAX",
+        expansion_variable: "EXPAND",
         image: "opstree/redis",
         gate: "",
         cost_without: "",
@@ -243,6 +271,23 @@ mod tests {
             json!({"image": "registry.example.com/mirror/redis:7.4"}),
         ] {
             assert_eq!(write("v7.0.15", &server, &[]), None, "{server}");
+        }
+    }
+
+    #[test]
+    fn a_file_whose_variables_are_expanded_keeps_its_place() {
+        let expand = json!({"name": "EXPAND", "value": "true"});
+        let init = json!({"name": "init", "env": [expand], "volumeMounts": mounting("own")["volumeMounts"]});
+        let server = json!({"name": "cart", "image": "quay.io/opstree/redis:v7.4.0"});
+        let volumes = json!([{"name": "own", "configMap": {"name": "own"}}]);
+        let mut pod = json!({"spec": {"containers": [server], "initContainers": [init], "volumes": volumes}});
+        let mut wanted = pod["spec"].clone();
+        wanted["initContainers"][0]["env"] = json!([expand, {"name": "MAX", "value": "96mb"}]);
+        for _ in 0..2 {
+            let lines = ["maxmemory 96mb".to_owned(), "maxmemory-policy allkeys-lru".to_owned()];
+            StartFilePlan::new(&pod, "cart", &FILE).unwrap().write(&mut pod, &lines).unwrap();
+            assert_eq!(pod["spec"], wanted);
+            assert_eq!(pod["metadata"]["annotations"][START_ANNOTATION], "maxmemory 96mb\n");
         }
     }
 

@@ -9,7 +9,7 @@ pub(crate) struct Ruleset(u16, u16);
 
 impl Ruleset {
     /// Raise it when the output of `fix -` differs from the last release's. Skip 0.20, which YAML reads as 0.2.
-    pub(crate) const CURRENT: Self = Self(0, 12);
+    pub(crate) const CURRENT: Self = Self(0, 13);
     const OLDEST: Self = Self(0, 11);
 
     /// Returns the ruleset that applies under a pin, or under none.

@@ -312,7 +312,7 @@ impl Policies {
         let built_in = rules::entries().map(|entry| entry.info.id);
         let notices = rules::NOTICES.iter().map(|notice| notice.id);
         let known: Vec<&str> = built_in.chain(notices).chain(self.list_custom_rule_ids()).collect();
-        let is_known = known.contains(&rule_id);
+        let is_known = known.contains(&rule_id) || rules::DELETED.contains(&rule_id);
         (!is_known).then(|| {
             format!(
                 "there is no rule `{rule_id}`{} (`plimsoll rules` lists the built-in ones)",

@@ -25,6 +25,9 @@ const VALKEY_FOLDERS: [&str; 2] = ["valkey", "valkey-io"];
 const ARCHITECTURES: [&str; 10] =
     ["amd64", "arm32v5", "arm32v6", "arm32v7", "arm64v8", "i386", "mips64le", "ppc64le", "riscv64", "s390x"];
 
+/// The tags without a version that have never named a release before 6.2, or that still move.
+const CURRENT_TAGS: [&str; 4] = ["latest", "alpine", "bookworm", "trixie"];
+
 /// The maximum number of path segments in an image name, which has at most 255 characters.
 const MAX_SEGMENTS: usize = 128;
 
@@ -98,6 +101,7 @@ impl Server {
 
     /// Infers the server from an image's name and tag, as if `versions.txt` listed only the releases `listed_releases`.
     pub(super) fn from_image_as_if_table_listed_only(image: &str, listed_releases: ReleaseSet) -> Self {
+        let is_pinned = image.contains('@');
         let image = parse_image_reference(image);
         let Some((product, maker)) =
             identify_product_and_publisher(&image).filter(|(_, maker)| *maker != ImagePublisher::Private)
@@ -113,7 +117,12 @@ impl Server {
         };
         let product_releases = listed_releases.intersection(ReleaseSet::matching(|release| release.product == product));
         match (maker, image.tag.and_then(parse_tag_version)) {
-            (_, None) => Self::with_unknown_version(product_releases),
+            (_, None) => {
+                let is_current = !is_pinned && image.tag.is_none_or(|tag| CURRENT_TAGS.contains(&tag));
+                let mut server = Self::with_unknown_version(product_releases);
+                server.may_drop_default_save_points = !is_current && product != Product::Valkey;
+                server
+            }
             (ImagePublisher::Bundle, Some(tag_version)) => {
                 Self::from_tag_version(product_releases, product, TagVersion { patch: None, ..tag_version })
             }

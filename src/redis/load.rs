@@ -22,9 +22,12 @@ use super::invisible::{
 use super::kind::ValueKind;
 use super::line::{QuoteSyntax, split_line, split_line_with_quote_syntax};
 use super::loaded::{
-    Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
+    Applied, DefaultSavePoints, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen,
+    UnseenPart,
 };
 use super::malformed::is_invalid_even_in_future_releases;
+use super::near_miss::find_intended_directive_for_typo;
+use super::redacted::HIDDEN;
 use super::redacted::is_secret_directive;
 use super::refused::{DirectiveError, RedisConfLine};
 use super::sentinel;
@@ -54,6 +57,12 @@ pub(crate) fn load(start: &Start) -> Loaded {
         older.push(loaded);
     }
     newest.takes_options = all_releases_read_appended_option_as_own_directive(start.args, start.server.releases);
+    newest.default_save_points = match (start.server.may_drop_default_save_points, start.args.is_empty()) {
+        (false, _) => DefaultSavePoints::Kept,
+        (true, true) => DefaultSavePoints::DroppedByAnyArgument,
+        (true, false) if start.server.drops_default_save_points() => DefaultSavePoints::Dropped,
+        (true, false) => DefaultSavePoints::MaybeDropped,
+    };
     mark_problems_uncertain_unless_all_releases_fail(newest, &older, start.server.knowledge)
 }
 
@@ -285,8 +294,17 @@ impl ConfigLoader<'_> {
         if line.starts_with_placeholder() {
             self.record_unreadable_config_part("", UnseenPart::Include, Some(line.origin));
         }
+        let stands_alone = words.is_empty() && !matches!(line.origin, Origin::Args { .. });
         if let Err(refused) = self.validate_and_apply_directive(line, &name, words) {
-            let shown = truncate_directive_name_before_possible_password(&name);
+            let mut shown = truncate_directive_name_before_possible_password(&name);
+            // A word on a line of its own may be a password that has slipped from the line above.
+            if stands_alone
+                && refused.kind == ProblemKind::UnknownDirective
+                && !is_directive(&shown)
+                && find_intended_directive_for_typo(&shown).is_none()
+            {
+                HIDDEN.clone_into(&mut shown);
+            }
             let message = match describe_first_invisible_or_lookalike_character(line.text) {
                 Some(character) if name.contains(is_invisible_or_lookalike_character) => {
                     format!("{shown}: the line has {character}; type it again")

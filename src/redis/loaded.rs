@@ -77,10 +77,24 @@ pub(crate) struct Loaded {
     pub(crate) exits: bool,
     /// True if the configuration has a line that only a release missing from `versions.txt` may accept.
     pub(crate) needs_newer_release: bool,
+    /// What becomes of the save points that the server has without any `save` line.
+    pub(crate) default_save_points: DefaultSavePoints,
     /// The origin of each refused line, with what is known of the refusal besides the server's error.
     pub(crate) refusals: Vec<(Origin, RefusalKind)>,
     /// The path and origin of the first `dir` directive whose directory does not exist.
     pub(crate) missing_directory: Option<(String, Origin)>,
+}
+
+/// Redis before 6.2 drops its default save points as soon as it gets an argument or a file.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum DefaultSavePoints {
+    #[default]
+    Kept,
+    /// The server has no argument, and may be such a release.
+    DroppedByAnyArgument,
+    /// The server has an argument, and may be such a release.
+    MaybeDropped,
+    Dropped,
 }
 
 /// The mode in which `redis-server` runs.

@@ -54,10 +54,10 @@ pub(crate) use self::image::{
 };
 pub(crate) use self::line::split_line;
 pub(crate) use self::load::load;
-pub(crate) use self::loaded::RefusalKind;
 pub(crate) use self::loaded::{
     Applied, FileSeen, Files, Loaded, Mode, Origin, Problem, ProblemKind, Stage, Start, Unseen, UnseenPart,
 };
+pub(crate) use self::loaded::{DefaultSavePoints, RefusalKind};
 pub(crate) use self::logins::{WrittenLogin, list_logins_of_lines, parse_login_lines_of_file, parse_login_options};
 pub(crate) use self::memory::Bytes;
 pub(crate) use self::near_miss::find_intended_directive_for_typo;
@@ -77,8 +77,8 @@ pub(crate) use self::versions::Product;
 pub(crate) use self::versions::{directive_name, is_directive};
 pub(crate) use self::word::Word;
 pub(crate) use self::written::{
-    EMPTY_WORD, MAXMEMORY_CLIENTS, REPLICA_BUFFER, SUBSCRIBER_BUFFER, arguments_may_set_directive,
-    format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
+    DEFAULT_SAVE_OPTIONS, EMPTY_WORD, MAXMEMORY_CLIENTS, REPLICA_BUFFER, SUBSCRIBER_BUFFER,
+    arguments_may_set_directive, format_directive_as_command_line_arguments, is_buffer_limit_with_client_class,
     list_replica_and_pubsub_limit_names_and_values, split_directive_name_and_value,
     strip_client_class_from_buffer_limit_name,
 };

@@ -9,7 +9,7 @@ use super::malformed::looks_like_directive_name_or_enum_value;
 use super::near_miss::find_misspelt_choice;
 use super::refused::DirectiveError;
 use super::value::parse_integer_without_plus_or_leading_zero;
-use super::versions::find_version_table_rows_of_directive;
+use super::versions::{Product, Version, find_version_table_rows_of_directive};
 
 impl TargetServer<'_> {
     /// Returns the kinds of the refusal in `answer`, and makes its error certain or more exact where possible.
@@ -19,6 +19,14 @@ impl TargetServer<'_> {
         words: &[Vec<u8>],
         answer: &mut DirectiveCheckResult,
     ) -> Vec<RefusalKind> {
+        let built = TargetServer { server: self.server.public_build.as_deref().unwrap_or(self.server), ..*self };
+        if !self.is_sentinel && built.server.is_certainly_redis_older_than([7, 0, 0]) && came_with_redis_7(name) {
+            let certain = answer.refused.as_ref().is_some_and(|error| error.certain);
+            let message = format!("not a directive of {}", built.server.display_name());
+            let refused = Some(DirectiveError { kind: ProblemKind::UnknownDirective, message, certain });
+            *answer = DirectiveCheckResult { refused, ..DirectiveCheckResult::default() };
+            return vec![RefusalKind::NeedsUpgrade, RefusalKind::WrongValue];
+        }
         let mut kinds = Vec::new();
         let Some(error) = &mut answer.refused else { return kinds };
         let newer = TargetServer { releases: self.server.newer_releases(), ..*self };
@@ -27,7 +35,6 @@ impl TargetServer<'_> {
         {
             kinds.push(RefusalKind::NeedsUpgrade);
         }
-        let built = TargetServer { server: self.server.public_build.as_deref().unwrap_or(self.server), ..*self };
         if error.certain || built.server.may_bake_configuration() {
             return kinds;
         }
@@ -69,6 +76,15 @@ impl TargetServer<'_> {
         }
         find_misspelt_choice(std::str::from_utf8(word).ok()?, &choices)
     }
+}
+
+/// Returns true for a directive of Redis 7.0.0 that Redis 6.2 still lacked years later, so that no patch will bring it.
+fn came_with_redis_7(name: &str) -> bool {
+    let is_in = |first: Version| {
+        let mut rows = find_version_table_rows_of_directive(name).iter();
+        rows.any(|row| row.releases.any(|release| release.product == Product::Redis && release.first <= first))
+    };
+    is_in([7, 0, 0]) && !is_in([6, u16::MAX, 0])
 }
 
 /// Returns true if a refused value has its directive's form, and is only outside its choices or its range.

@@ -25,6 +25,8 @@ pub struct Server {
     /// The server's name in messages, such as `Redis 7.2.4`; `None` if the version is unknown.
     name: Option<String>,
     may_have_baked_config: bool,
+    /// False if the image proves a release that keeps its default save points when it gets an argument.
+    pub(super) may_drop_default_save_points: bool,
     /// The unchanged release inside an image whose configuration is unknown, as OpsTree's is.
     pub(super) public_build: Option<Box<Self>>,
 }
@@ -54,6 +56,9 @@ pub(crate) enum PreloadedModules {
 /// vector sets.
 const BUNDLED_MODULE_PREFIXES: [&str; 6] = ["search-", "ts-", "bf-", "cf-", "json-", "vset-"];
 
+/// The first release that keeps its default save points when it gets an argument.
+const KEEPS_DEFAULT_SAVE_POINTS: Version = [6, 2, 0];
+
 /// The final patch release of each minor version that has reached its end of life.
 const FINAL_PATCHES: [(Product, Version); 1] = [(Product::Redis, [7, 0, 15])];
 
@@ -79,6 +84,7 @@ impl Server {
             modules: PreloadedModules::Unknown,
             name: None,
             may_have_baked_config: true,
+            may_drop_default_save_points: true,
             public_build: None,
         }
     }
@@ -111,6 +117,7 @@ impl Server {
             is_covered_by_table: is_tag_covered_by_version_table(product_releases, product, tag_version),
             tagged_version: Some((product, tag_version)),
             name,
+            may_drop_default_save_points: tag_version.lowest_and_highest_version()[0] < KEEPS_DEFAULT_SAVE_POINTS,
             ..Self::with_unknown_version(product_releases)
         }
     }
@@ -181,16 +188,10 @@ impl Server {
         !self.public_build.as_deref().unwrap_or(self).releases.any(|release| !release.supports_include_globs)
     }
 
-    /// Returns true if every release that the image can contain has `maxmemory-clients`. A moving tag of Redis proves
-    /// nothing, and neither does an unknown major version, which may be a company's own numbering.
-    pub(crate) fn certainly_accepts_maxmemory_clients(&self) -> bool {
-        let server = self.public_build.as_deref().unwrap_or(self);
-        let has_it = |release: &KnownRelease| release.first >= [7, 0, 0];
-        if !server.releases.any(|release| !has_it(release)) {
-            return true;
-        }
-        let Some((_, tag)) = server.tagged_version else { return false };
-        server.releases.any(|release| release.first[0] == tag.major && has_it(release))
+    /// Returns true if the server certainly drops its default save points when it gets any argument, as releases
+    /// before 6.2 do (redis/redis#5629).
+    pub(super) fn drops_default_save_points(&self) -> bool {
+        self.tagged_version.is_some_and(|(_, tag)| tag.lowest_and_highest_version()[1] < KEEPS_DEFAULT_SAVE_POINTS)
     }
 
     /// Returns true if the image tag can only refer to a release of Redis older than `version`.
@@ -336,6 +337,31 @@ fn find_releases_for_tag_unless_out_of_known_range(
 mod tests {
     use super::*;
 
+    #[test]
+    fn only_a_new_release_is_known_to_keep_its_default_save_points() {
+        for (image, may_drop, drops) in [
+            ("redis:5", true, true),
+            ("redis:6.0.9-alpine", true, true),
+            ("redis:6", true, false),
+            ("redis:stretch", true, false),
+            ("redis@sha256:0a", true, false),
+            ("redis:latest@sha256:0a", true, false),
+            ("registry.example.com/redis:7.4", true, false),
+            ("redis:6.2", false, false),
+            ("redis:7@sha256:0a", false, false),
+            ("redis", false, false),
+            ("redis:alpine", false, false),
+            ("valkey/valkey@sha256:0a", false, false),
+        ] {
+            let server = Server::of_image(image);
+            assert_eq!(
+                (server.may_drop_default_save_points, server.drops_default_save_points()),
+                (may_drop, drops),
+                "{image}"
+            );
+        }
+    }
+
     fn numbers(text: &str) -> TagVersion {
         let mut parts = text.split('.').map(|part| part.parse().unwrap());
         TagVersion { major: parts.next().unwrap(), minor: parts.next(), patch: parts.next() }
@@ -349,36 +375,6 @@ mod tests {
             numbers(text),
         )?;
         Some(releases.iter().map(|release| release.first.map(|number| number.to_string()).join(".")).collect())
-    }
-
-    #[test]
-    fn only_a_known_version_certainly_accepts_maxmemory_clients() {
-        let accepts = |image: &str| Server::of_image(image).certainly_accepts_maxmemory_clients();
-        for image in [
-            "redis:7",
-            "redis:7.0.0-alpine",
-            "redis:8.99",
-            "valkey/valkey",
-            "bitnami/redis:7.2.4-debian-12-r9",
-            "quay.io/opstree/redis:v7.0.15",
-        ] {
-            assert!(accepts(image), "{image}");
-        }
-        for image in [
-            "redis",
-            "redis:alpine",
-            "redis:5",
-            "redis:6",
-            "redis:6.2.14",
-            "redis:2024.3",
-            "redis:${TAG}",
-            "eqalpha/keydb:7",
-            "team/redis:7.2.4",
-            "redis/redis-stack-server:6.2.6-v10",
-            "quay.io/opstree/redis:v6.2.14",
-        ] {
-            assert!(!accepts(image), "{image}");
-        }
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::kind::ValueKind;
-use super::loaded::{Applied, Loaded, Origin};
+use super::loaded::{Applied, DefaultSavePoints, Loaded, Origin};
 use super::memory::Bytes;
 use super::value::parse_client_class_as_normal_replica_pubsub_index;
 use super::versions::{directive_name, find_value_kind_of_directive};
@@ -16,7 +16,8 @@ const DEFAULT_BUFFERS: [[u64; 3]; 3] = [[0, 0, 0], [268_435_456, 67_108_864, 60]
 
 /// Returns the effective save points in the format of `CONFIG GET save`; empty if snapshots are off.
 pub(crate) fn format_effective_save_points(loaded: &Loaded) -> String {
-    let mut points = DEFAULT_SAVE.to_owned();
+    let are_dropped = loaded.default_save_points == DefaultSavePoints::Dropped;
+    let mut points = if are_dropped { String::new() } else { DEFAULT_SAVE.to_owned() };
     let mut is_first_line = true;
     for applied in loaded.all("save") {
         let words: Vec<String> =

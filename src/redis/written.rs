@@ -15,8 +15,11 @@ const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 pub(crate) const REPLICA_BUFFER: &str = "client-output-buffer-limit replica";
 /// The directive name, including the client class, of the limit on a Pub/Sub subscriber's output buffer.
 pub(crate) const SUBSCRIBER_BUFFER: &str = "client-output-buffer-limit pubsub";
-/// The limit on the buffers of all clients together, except replicas. Redis has it since 7.0.
+/// The limit on the buffers of all clients together, except replicas. It can crash Redis and discard replies, so
+/// Plimsoll does not write it, and a rollout drops one that a mark lists.
 pub(crate) const MAXMEMORY_CLIENTS: &str = "maxmemory-clients";
+/// The value of `save` that writes out the default save points. Before 7.0, each point needs an option of its own.
+pub(crate) const DEFAULT_SAVE_OPTIONS: &str = "3600 1 --save 300 100 --save 60 10000";
 /// An empty argument, in the syntax of both redis.conf and the shell.
 pub(crate) const EMPTY_WORD: &str = "\"\"";
 

@@ -60,6 +60,9 @@ pub(crate) struct RedisChange {
     /// The same, also if the Pods are replaced only when they are deleted.
     #[serde(skip)]
     pub(crate) has_sentinels_of_unknown_master: bool,
+    /// True if a server stops without saving what was written since its last snapshot.
+    #[serde(skip)]
+    pub(crate) misses_final_save: bool,
     /// True if a new server may start on the data folder that the old one still uses.
     #[serde(skip)]
     pub(crate) shares_folder: bool,

@@ -82,8 +82,7 @@ impl ResizeCommand {
 pub(crate) fn describe_amounts(limit: Option<u64>, maxmemory: u64, restart: Option<&RedisChange>) -> String {
     let limit = limit.map(|limit| format!(" with a memory limit and request of {}", Quantity::of_bytes(limit)));
     let annotation = restart.and_then(|restart| restart.accepting_annotation.as_ref());
-    let annotation =
-        annotation.map(|value| format!(" (and, for that deploy only, the annotation `{IGNORE}: {value}`)"));
+    let annotation = annotation.map(|value| format!(" (and the annotation `{IGNORE}: {value}`)"));
     let [limit, annotation] = [limit, annotation].map(Option::unwrap_or_default);
     format!("maxmemory {}{limit}{annotation}", size::format_mb_rounded_up(maxmemory))
 }

@@ -80,7 +80,7 @@ impl RunSettings {
         format!("Judged by {}.{}", self.describe_profile_and_policies(), forecast.unwrap_or_default())
     }
 
-    /// Returns a phrase such as `profile resilient and ruleset 0.12 from plimsoll.toml`.
+    /// Returns a phrase such as `profile resilient and ruleset 0.13 from plimsoll.toml`.
     pub(crate) fn describe_profile_and_policies(&self) -> String {
         let origin = |from: Option<&str>| from.map_or(" by default".to_owned(), |from| format!(" from {from}"));
         let is_shared = self.profile_from == self.ruleset_from;
@@ -165,8 +165,8 @@ mod tests {
     fn describes_the_origin_of_a_profile_but_ignores_it_in_comparisons() {
         let default = RunSettings::new(&Policies::profile("bounded").unwrap());
         let named = RunSettings { profile_from: Some("a.toml".to_owned()), ..default.clone() };
-        assert_eq!(default.describe_profile_and_policies(), "profile bounded and ruleset 0.12 by default");
-        assert_eq!(named.describe_profile_and_policies(), "profile bounded from a.toml, and ruleset 0.12 by default");
+        assert_eq!(default.describe_profile_and_policies(), "profile bounded and ruleset 0.13 by default");
+        assert_eq!(named.describe_profile_and_policies(), "profile bounded from a.toml, and ruleset 0.13 by default");
         assert_eq!(named.describe_difference_from(&default), None);
     }
 }

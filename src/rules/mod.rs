@@ -123,6 +123,9 @@ const GROUPS: &[&[Entry]] = &[
     live::RULES,
 ];
 
+/// The ids of deleted rules. Stored policies, exceptions and settings may name them, without any effect.
+pub(crate) const DELETED: [&str; 1] = ["total-buffer-not-sized"];
+
 /// Returns the registry entries of all built-in rules, ordered by group.
 pub(crate) fn entries() -> impl Iterator<Item = &'static Entry> {
     GROUPS.iter().copied().flatten()

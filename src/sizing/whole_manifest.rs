@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use super::load::TopologyKind;
 use super::manifest::{CommentedDocument, build_stateful_set_fragment, format_secret_creation_instructions};
 use super::sizes::RecommendedSizes;
-use crate::rules::OutputBufferClass;
 use crate::rules::advice::lines::{build_exporter_container, build_ingress_rules, build_password_secret_key_ref};
 
 const IMAGE: &str = "redis:8.2.9";
@@ -28,13 +27,7 @@ pub(crate) fn build_all_manifests_if_standalone(
     let password = build_password_secret_key_ref(&secret);
 
     let mut stateful_set = build_stateful_set_fragment(sizes, name).body;
-    let mut server = stateful_set.pointer("/spec/template/spec/containers/0")?.clone();
-    // Only this output names an image, and so knows that the server accepts the directive.
-    if sizes.load.profile.reserves_for_full_fork_and_limits_buffers() {
-        let total = OutputBufferClass::Total;
-        let words = [format!("--{}", total.directive_name()), total.format_directive_value(sizes.limit)];
-        server.get_mut("args")?.as_array_mut()?.extend(words.map(Value::from));
-    }
+    let server = stateful_set.pointer("/spec/template/spec/containers/0")?.clone();
     let server = add_image_port_password_and_probes(server, &password)?;
     let user = json!({"runAsNonRoot": true, "runAsUser": REDIS_USER_ID, "runAsGroup": REDIS_USER_ID, "fsGroup": REDIS_USER_ID});
     let pod = json!({"securityContext": user, "containers": [server, build_exporter_container(&password)]});

@@ -23,6 +23,7 @@ impl Workload {
             object: ObjectRef::new("", ADDRESS_ONLY_KIND, "", address),
             flavour: Flavour::detect_from_server_startup(None),
             topology: Topology::Unknown,
+            is_named_like_part: false,
             replicas: Fact::Unset,
             template: Pointer::root(),
             pod_memory: PodMemory::default(),

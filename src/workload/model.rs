@@ -25,6 +25,8 @@ pub struct Workload {
     pub(crate) flavour: Flavour,
     /// The topology of the servers, such as standalone or Redis Cluster.
     pub(crate) topology: Topology,
+    /// True if its name, such as `cart-master`, suggests that other workloads have its replicas or shards.
+    pub(crate) is_named_like_part: bool,
     /// The desired number of Pods, `spec.replicas`, which defaults to 1. Unset for a DaemonSet or a bare Pod, and
     /// unknown if it is not a number.
     pub(crate) replicas: Fact<u64>,
@@ -132,8 +134,6 @@ pub struct Container {
     pub(crate) at: Pointer,
     /// The container's image reference as written in the manifest, such as `redis:7.4`.
     pub(crate) image: String,
-    /// True if the image, or the public image that it is declared to be like, is known to accept `maxmemory-clients`.
-    pub(crate) accepts_maxmemory_clients: bool,
     /// Memory request and limit as declared.
     pub memory: Memory,
     /// The container's liveness, readiness and startup probes.

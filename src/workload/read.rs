@@ -42,11 +42,10 @@ use super::unknown::list_unknown_facts;
 use super::unknown_fact::{FactName, UnknownFact};
 use crate::kubernetes::capacity::count_extra_pods_during_rollout;
 use crate::kubernetes::{
-    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_deployment_scaled_to_zero, json,
-    text_at,
+    Inventory, Kind, Lookup, LookupRecorder, ObjectRef, Seen, find_argo_rollout_of_deployment_scaled_to_zero,
+    is_named_like_part, json, text_at,
 };
 use crate::needs::Needs;
-use crate::redis::Server;
 
 /// The maximum number of containers that are read from one object. No real Pod has this many.
 const MAX_CONTAINERS: usize = 256;
@@ -209,6 +208,7 @@ fn build_model_from_startups(pod: &PodContext, startups: Vec<Startup>) -> Readin
     let mut workload = Workload {
         flavour: Flavour::detect_from_server_startup(redis.or(dragonfly).map(|server| &server.startup)),
         topology: Topology::pick_most_complex(topologies).unwrap_or(Topology::Unknown),
+        is_named_like_part: is_named_like_part(pod.object),
         replicas,
         pod_memory: read_pod_level_memory(pod.object, &pod.template_at),
         template: pod.template_at.clone(),
@@ -325,7 +325,6 @@ impl<'a> AnalysedContainer<'a> {
             name: text_at(container, "/name").to_owned(),
             role,
             image: image.to_owned(),
-            accepts_maxmemory_clients: Server::of_image(image).certainly_accepts_maxmemory_clients(),
             memory: read_declared_memory(container, &at),
             probes,
             config: self

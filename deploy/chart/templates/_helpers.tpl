@@ -5,7 +5,7 @@
 {{- end -}}
 
 {{/* The newest ruleset. */}}
-{{- define "plimsoll.ruleset" -}}0.12{{- end -}}
+{{- define "plimsoll.ruleset" -}}0.13{{- end -}}
 
 {{/* The standard labels. Takes (list $ APP). Selectors use only APP, as the plain manifests do: they are immutable. */}}
 {{- define "plimsoll.labels" -}}

@@ -280,17 +280,6 @@ fn fix_writes_either_advised_size_and_it_is_accepted() {
 }
 
 #[test]
-fn a_resize_raises_the_total_unless_the_owner_chose_it() {
-    for (before, after) in [("92mb", "380mb"), ("50mb", "50mb")] {
-        let set = stateful_set_with("args", json!(["--maxmemory", "116mb", "--maxmemory-clients", before]));
-        let resized = resize(&policies("bounded"), &with_limit(&set, 256 * MIB), 1024 * MIB);
-        let workload = Workload::read(&resized, &Snapshot::complete([])).unwrap();
-        let total = workload.servers().next().unwrap().config.as_ref().unwrap().directive("maxmemory-clients");
-        assert_eq!(total.value().unwrap().value, after);
-    }
-}
-
-#[test]
 fn the_sizes_of_size_are_accepted() {
     use {PersistenceKind as Persistence, TopologyKind as Topology};
 
@@ -375,12 +364,11 @@ fn a_lower_maxmemory_is_offered_first_if_the_data_of_every_server_fits() {
 }
 
 #[test]
-fn an_unlimited_subscriber_under_the_total_needs_no_higher_limit() {
+fn an_unlimited_subscriber_needs_no_higher_limit() {
     let policies = policies("bounded");
     let mut set = stateful_set_with("args", json!(["--save", "", BUFFER, "pubsub 0 0 0"]));
     set.pointer_mut(CONTAINER).unwrap()["resources"] = json!({});
     let stored = create(&policies, &set);
-    assert!(stored["spec"].to_string().contains("maxmemory-clients"), "{stored}");
     assert_eq!(read_sizes(&stored), (Some(512 * MIB), Some(312 * MIB)));
     assert_accepted(&policies, &stored, 1);
 }

@@ -30,7 +30,7 @@ pub(crate) struct PolicyArgs {
     /// Several may also be given at once, separated by commas. Where none of them matches a workload, the profile holds.
     #[arg(long, env = "PLIMSOLL_POLICY", value_name = "FILE", value_delimiter = ',')]
     policy: Vec<PathBuf>,
-    /// Pin the rules to a version, such as 0.12; without it, the newest apply.
+    /// Pin the rules to a version, such as 0.13; without it, the newest apply.
     ///
     /// A RedisPolicy inherits the profile, the ruleset and --write-to unless it names its own. `fix -` needs the newest number here.
     #[arg(long, env = "PLIMSOLL_RULESET", value_name = "VERSION")]

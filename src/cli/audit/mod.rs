@@ -382,7 +382,7 @@ impl Audit {
 }
 
 fn parse_rule_id(text: &str) -> Result<String, String> {
-    if text.starts_with("custom/") || rules::entry(text).is_some() {
+    if text.starts_with("custom/") || rules::entry(text).is_some() || rules::DELETED.contains(&text) {
         return Ok(rules::resolve_rule_alias(text).to_owned());
     }
     Err("there is no such rule; `plimsoll rules` lists them, and those of a policy begin with `custom/`".to_owned())

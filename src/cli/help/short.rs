@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 type OptionHelp = (&'static str, &'static str);
 
 const PROFILE: OptionHelp = ("profile", "baseline, bounded, production, resilient, cache");
-const RULESET: OptionHelp = ("ruleset", "Pin the rules to a version, such as 0.12");
+const RULESET: OptionHelp = ("ruleset", "Pin the rules to a version, such as 0.13");
 const VALUES: OptionHelp = ("values", "A values file for Helm charts");
 const DOWNLOAD: OptionHelp = ("allow-download", "Download remote charts and bases");
 const NAMESPACE: OptionHelp = ("namespace", "The namespace to read");

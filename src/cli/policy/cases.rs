@@ -46,7 +46,7 @@ pub(crate) struct PolicyTestCase {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Expect {
-    /// The version of the rules that the case was written for, such as "0.12".
+    /// The version of the rules that the case was written for, such as "0.13".
     ruleset: Option<String>,
     workloads: Vec<Expected>,
 }

@@ -1,6 +1,17 @@
 //! Chooses the maxmemory of a server that has none of its owner's. The owner's value is left alone, unless it is in a
 //! ConfigMap and would be denied. `assess/` and `mutate/` gather the facts, ask [`choose`], and write its answer.
 //!
+//! The default formula is (limit - 12Mi) / 2.1 for a server that may fork, and / 1.6 for one that never does. It is at
+//! most the ratio, 75% of the limit. `ForkBehavior::for_server` tells the two apart, and `Derivation::maxmemory_for`
+//! computes it. Both are in `rules/maxmemory/`, because the rules' advice needs them too.
+//!
+//! These values bypass [`choose`]:
+//! - `Context::maxmemory_for` keeps an owned value from falling, before it becomes the `proposed` one.
+//! - `maxmemory-above-ratio` lowers the owner's value under `override`, and `fork-headroom-thin` under `headroom`.
+//! - `fix --workload … --memory …` raises a written value with the limit (`rules/advice/resize.rs`).
+//! - `adopt` picks what it sets on a running server in `derive_target_maxmemory`.
+//! - A plan lowers its value for a Pod with a lower limit, as if that server forked (`patch/plan/apply.rs`).
+//!
 //! A new reason to withhold a value goes into `Risks` if a value that the server ran with outweighs it, and otherwise
 //! into `Vetoes`. A new source of a value is a line of [`choose`].
 //!
@@ -8,8 +19,8 @@
 //! one of them has no maxmemory and was not measured. Where a workload has [`Occasion::Keep`], a resource has
 //! [`refit_kept_field`].
 //!
-//! No step elsewhere picks another value. A value may still go unwritten: the policy's `delivery` or the operator has no
-//! place for it, components that share a field need different ones, or `plimsoll fix` holds an edit back.
+//! A value may still go unwritten: the policy's `delivery` or the operator has no place for it, components that share a
+//! field need different ones, or `plimsoll fix` holds an edit back.
 
 mod choice;
 mod fit;

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::ignore::suppress_findings_and_report_unused_ignores;
+use super::ignore::{
+    IGNORE_REASON, has_same_ignore_annotations, is_ignored_by_annotation, suppress_findings_and_report_unused_ignores,
+};
 use super::resource::ResourceComponent;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
@@ -37,6 +39,8 @@ pub(crate) fn judge_manifest_change(
         ..Assessor::new(policies, surroundings)
     };
     let is_update = !before.is_removed && before.workload.object == changed.workload.object;
+    // An annotation accepts only the change that adds or alters it. A removal can't bring one.
+    let is_spent = !before.is_removed && has_same_ignore_annotations(before.resource, changed.resource);
     let mut findings = Vec::new();
     for mut assessment in assessor.assess(Resource { object: changed.resource, components: &[component_model] }) {
         let mut action = find_strongest_action_on_update(policies, policy, &assessment);
@@ -49,6 +53,11 @@ pub(crate) fn judge_manifest_change(
         if let Some(assuming) = changed.provenance.assuming {
             assessment.finding.remarks.push(ViolationRemark::Assumption(assuming.to_owned()));
         }
+        if is_spent && is_ignored_by_annotation(changed.resource, &assessment.finding.rule) {
+            let detail =
+                format!("its annotation accepted an earlier change, so give a new {IGNORE_REASON} for this one");
+            assessment.finding.remarks.push(ViolationRemark::Detail(detail));
+        }
         // A harmful change also fails a run with `--fail-on`.
         let counted_action = (assessment.finding.severity >= Severity::Medium).then_some(Action::Deny);
         let assumed = assessment.finding.split_assumptions();
@@ -59,11 +68,10 @@ pub(crate) fn judge_manifest_change(
             changed.provenance.cap_action_if_unserved_or_assumed(action),
             exception,
         );
-        suppress_findings_and_report_unused_ignores(
-            std::slice::from_mut(&mut judged),
-            changed.workload,
-            changed.resource,
-        );
+        if !is_spent {
+            let judged = std::slice::from_mut(&mut judged);
+            suppress_findings_and_report_unused_ignores(judged, changed.workload, changed.resource);
+        }
         changed.provenance.suppress_if_ignored(&mut judged);
         findings.push(Judged { counted_action, is_advisory, assumed, ..judged });
     }

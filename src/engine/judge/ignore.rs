@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, Pointer, json, to_printable_line};
 use crate::operators::find_operator_of_resource;
+use crate::patch::ownership::digest;
 use crate::patch::resource::exclude_annotation_from_pod_templates;
 use crate::rules::{self, Finding, IGNORE, IGNORE_UNUSED, Identity, Severity, UNKNOWN_FACT};
 use crate::workload::Workload;
@@ -89,6 +90,7 @@ pub(crate) fn is_ignorable_rule_id(ignore_item: &str) -> bool {
         || ignore_item == UNKNOWN_FACT
         || ignore_item.starts_with("custom/")
         || rules::entry(ignore_item).is_some()
+        || rules::DELETED.contains(&ignore_item)
 }
 
 /// Returns the value of the ignore annotation of `object` with these rules added; `None` if it covers them already.
@@ -104,11 +106,28 @@ pub(crate) fn extend_ignore_annotation(object: &Value, rule_ids: &[&str]) -> Opt
     Some(all.join(", "))
 }
 
+/// Returns true if `new` has the ignore annotation and the reason that `old` had. They then accepted an earlier change.
+pub(super) fn has_same_ignore_annotations(old: &Value, new: &Value) -> bool {
+    [IGNORE, IGNORE_REASON].iter().all(|key| read_annotation(old, key) == read_annotation(new, key))
+}
+
+/// Alters the reason beside an ignore annotation, so that it accepts the workload's present change too.
+pub(crate) fn renew_ignore_reason(object: &mut Value) {
+    const RENEWED: &str = "Accepted again for change";
+    let own = read_annotation(object, IGNORE_REASON).split(RENEWED).next().unwrap_or_default();
+    let reason = format!("{} {RENEWED} {}.", own.trim_end(), digest(object));
+    set_own_annotation(object, IGNORE_REASON, reason.trim_start());
+}
+
 /// Sets the ignore annotation on a workload, and keeps it out of the Pod templates that an operator makes from it.
 pub(crate) fn set_ignore_annotation(object: &mut Value, value: &str) {
-    json_patch::merge(object, &serde_json::json!({"metadata": {"annotations": {IGNORE: value}}}));
+    set_own_annotation(object, IGNORE, value);
+}
+
+fn set_own_annotation(object: &mut Value, key: &str, value: &str) {
+    json_patch::merge(object, &serde_json::json!({"metadata": {"annotations": {key: value}}}));
     if let Some(operator) = find_operator_of_resource(&ObjectRef::of(object)) {
-        exclude_annotation_from_pod_templates(operator, object, IGNORE);
+        exclude_annotation_from_pod_templates(operator, object, key);
     }
 }
 

@@ -22,9 +22,7 @@ use crate::kubernetes::{Layered, ObjectRef, Pointer, json};
 use crate::patch::{self, Line, Mark};
 use crate::policy::{Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{
-    Context, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OutputBufferClass, OwnedValues, Scene,
-};
+use crate::rules::{Context, Door, Edit, FixSideEffect, Lifecycle, MAXMEMORY_POLICY, OwnedValues, Scene};
 use crate::workload::{Container, ExternalSetting, Workload};
 
 /// A request for a ConfigMap that has owned lines, or may get them.
@@ -148,10 +146,7 @@ fn list_lines_added_with_maxmemory(
             continue;
         }
         for edit in assessment.fix_edits().iter().cloned() {
-            // A change to an image that refuses `maxmemory-clients` could not take it out of the ConfigMap.
-            if let Edit::Directive { name, value, derived, .. } = edit
-                && name != OutputBufferClass::Total.directive_name()
-            {
+            if let Edit::Directive { name, value, derived, .. } = edit {
                 lines.push(Line { key: maxmemory.key.clone(), name, value, derived });
             }
         }

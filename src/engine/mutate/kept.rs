@@ -80,7 +80,7 @@ fn restore_directives(context: &RolloutContext, rollout: &mut Rollout) -> Option
 fn restore_directive_if_unset(rollout: &mut Rollout, workload: &Workload, key: &Key, entry: &Entry) {
     let Some(server) = workload.servers().find(|server| server.name == key.container) else { return };
     let is_unset = server.config.as_ref().is_some_and(|config| config.directive(&key.path).is_unset());
-    if !is_unset || is_owned_directive_no_longer_needed(key, server) {
+    if !is_unset || is_owned_directive_no_longer_needed(key, entry, server) {
         return;
     }
     let buffer = OutputBufferClass::from_directive_name(&key.path);

@@ -16,7 +16,7 @@ use crate::patch::start_file::{StartFilePlan, has_operators_maxmemory, record_st
 use crate::patch::{self, Key, Mark};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Measurement, OutputBufferClass, has_no_maxmemory};
+use crate::rules::{MAXMEMORY_POLICY, Measurement, OutputBufferClass, has_no_maxmemory};
 use crate::workload::{Role, Workload};
 
 /// Returns the look-up of the resource that `child`, the Pod's workload, was made from, if the Pod may need a start value.
@@ -67,13 +67,9 @@ pub(super) fn with_start_value(
         ..ServerFacts::default()
     });
     let mut directives = vec![(MAXMEMORY, size::format_redis_size(choice.into_written()?.bytes))];
+    let buffers = [OutputBufferClass::Replica, OutputBufferClass::Subscriber].map(OutputBufferClass::directive_name);
     // Without its eviction policy, a full cache would refuse writes until the operator reconciles.
-    let mut buffers = vec![OutputBufferClass::Replica, OutputBufferClass::Subscriber];
-    // The Pod may be of an older revision than the resource, with another image.
-    if container.accepts_maxmemory_clients {
-        buffers.push(OutputBufferClass::Total);
-    }
-    for name in std::iter::once("maxmemory-policy").chain(buffers.into_iter().map(OutputBufferClass::directive_name)) {
+    for name in std::iter::once(MAXMEMORY_POLICY).chain(buffers) {
         directives.extend(read_live_directive(resource, component, name).map(|value| (name, value)));
     }
     let lines: Vec<String> = directives.iter().map(|(name, value)| format!("{name} {value}")).collect();

@@ -101,12 +101,15 @@ fn is_owned_value_unchanged(edit: &Edit, object: &Value, previous_mark: &Mark, m
     })
 }
 
-/// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, or
-/// an output buffer limit if the memory limit is large enough, or if the image may refuse it.
-pub(super) fn is_owned_directive_no_longer_needed(key: &Key, server: &Container) -> bool {
+/// Returns true if an owned directive is no longer needed: `save ""` if the server may have a volume for snapshots, the
+/// default save points if no argument would drop them, or an output buffer limit if the memory limit is large enough.
+pub(super) fn is_owned_directive_no_longer_needed(key: &Key, entry: &Entry, server: &Container) -> bool {
     match OutputBufferClass::from_directive_name(&key.path) {
-        Some(buffer) if !buffer.is_accepted_by(server) => true,
         Some(buffer) => server.memory.limit_bytes().is_some_and(|limit| !buffer.needs_directive_under_limit(limit)),
+        None if entry.is_default_save_points() => server
+            .config
+            .as_ref()
+            .is_some_and(|config| config.directive(SAVE).is_known() && !config.needs_save_points_with_first_argument()),
         None => key.path == SAVE && !has_data_directory_on_no_volume(server),
     }
 }

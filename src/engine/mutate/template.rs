@@ -26,6 +26,7 @@ use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::validate::ratchet::component_at_last_rollout;
+use crate::kubernetes::capacity::is_rolling_out;
 use crate::kubernetes::{Inventory, KindRole, Lookup, is_kruise_in_place_update, json};
 use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record, Rollout, Update};
 use crate::patch::{self, Entry, Key, Mark};
@@ -95,6 +96,16 @@ fn patch_rollout<'p>(
     // A rollback and an opt-out are handled first, because they apply in every mode.
     let revision = stored.and_then(|stored| Record::find_rollback_target(stored, received));
     apply_rollback_and_opt_out(&mut rollout, review, revision.as_ref());
+    // Another value would turn an in-place update (OpenKruise) into a restart of the Pods.
+    let is_in_place = stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
+    let is_unfinished =
+        stored.is_some_and(|stored| is_rolling_out(stored.object, stored.object["spec"]["replicas"].as_u64()));
+    match &revision {
+        _ if is_opted_out(received) => rollout.drop_outdated_values(&workload),
+        Some(revision) if is_unfinished => rollout.running_revision = Some(revision.mark.clone()),
+        _ if is_in_place => rollout.running_revision = Some(rollout.carried.clone()),
+        _ => rollout.drop_outdated_values(&workload),
+    }
 
     // The servers run with the settings of their last rollout, although their ConfigMap may have changed since.
     let at_rollout = component_at_last_rollout(review);
@@ -109,10 +120,8 @@ fn patch_rollout<'p>(
         rollback_revision: revision.as_ref(),
     };
 
-    // Adding a value would turn an in-place update (OpenKruise) into a restart of the Pods.
     let mode = policies.effective_mode_of_policy(policy);
-    let only_keeps_owned =
-        mode != Mode::Enforce || stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
+    let only_keeps_owned = mode != Mode::Enforce || is_in_place;
     let mut warnings = Vec::new();
     if mode == Mode::Enforce || !is_opted_out(received) {
         warnings = keep_owned_maxmemory_over_denied_value(&context, &mut rollout);
@@ -253,6 +262,9 @@ fn write_mark_and_record(
     model: Option<&Arc<Workload>>,
     review: &Review,
 ) -> Option<Mark> {
+    if let Some(model) = model {
+        rollout.match_running_revision(model);
+    }
     let received = &review.received().mark.content;
     let listed = rollout.mark_to_store(&|key| is_directive_set_or_unknown(model.map(Arc::as_ref), key));
     let mut content = MarkContent { listed, ..received.clone() };
@@ -278,7 +290,13 @@ fn rollout_without_stored_object(received: MarkedObject, lifecycle: Lifecycle) -
         // owned.
         Lifecycle::MayHoldData => {
             let empty_mark = Mark::default();
-            Rollout { object: received.object.clone(), carried: empty_mark.clone(), waiting: empty_mark, mark }
+            Rollout {
+                object: received.object.clone(),
+                carried: empty_mark.clone(),
+                waiting: empty_mark,
+                mark,
+                running_revision: None,
+            }
         }
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn restore_directives_if_config_unreadable(context: &RolloutContext, 
         let config = server.config.as_ref();
         if config.is_some_and(|config| config.directive(&key.path).is_known())
             || (key.path == MAXMEMORY && config.is_some_and(Config::has_readable_maxmemory))
-            || is_owned_directive_no_longer_needed(key, server)
+            || is_owned_directive_no_longer_needed(key, entry, server)
             || rollout.mark.entries.contains_key(key)
         {
             continue;

@@ -33,13 +33,6 @@ impl Assessor<'_, '_> {
             return;
         };
         let buffer = OutputBufferClass::from_directive_name(write.field.directive_name_or_path_in_block());
-        // An operator whose `CONFIG SET` fails on the old Pods may never replace them.
-        let mut running =
-            self.history.old_components.iter().filter_map(ComponentModel::operator_generated_redis_server);
-        if buffer.is_some_and(|buffer| running.any(|server| !buffer.is_accepted_by(server))) {
-            assessment.withhold_fix_as_risky("the running servers may refuse it", false);
-            return;
-        }
         // New resources and undelivered fixes affect no running server, and an output buffer limit evicts no keys.
         if self.is_new_workload() || !assessment.is_directive_delivery_allowed() || buffer.is_some() {
             return;

@@ -57,13 +57,17 @@ impl<'p> FieldChanges<'p> {
             let released = remove_owned_values_of_restarting_components(&assessor, &mut preserved, received.object);
             keep_limit_range_default_limits(&assessor, &mut preserved, &released);
             unfixed = apply_fixes_and_list_unfixed(&assessor, &mut preserved, &mut applied)?;
-            restore_needed_owned_values(&assessor, &mut preserved.draft, &released, &unfixed);
+            let mut needed = released.clone();
+            needed.retain(|field, _| !field.is_withdrawn());
+            preserved.draft.field_mark.waiting.retain(|field, _| !field.is_withdrawn());
+            restore_needed_owned_values(&assessor, &mut preserved.draft, &needed, &unfixed);
             if let Some(stored) = assessor.history.stored
                 && preserved.restarting_components.is_empty()
             {
                 restore_owned_values_that_no_fix_wrote(&mut preserved.draft, &released, stored.object);
             }
         }
+        preserved.draft.move_stored_buffer_keys(assessor.history.stored.map(|stored| stored.object));
         let mut object = preserved.draft.object;
         let mut mark = MarkContent { listed: preserved.draft.field_mark.to_mark(), ..received.mark.content.clone() };
         let after = FieldMark::from_listed_entries(&object, &mark.listed);

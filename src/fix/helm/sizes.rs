@@ -8,7 +8,6 @@ use super::tree::append_keys_to_pointer;
 use super::values::SizePlace;
 use crate::fix::growth::is_memory_request_or_limit;
 use crate::kubernetes::Pointer;
-use crate::redis::MAXMEMORY_CLIENTS;
 use crate::rules::Edit;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::workload::HelmValueEdit;
@@ -48,8 +47,7 @@ impl ReleaseSources<'_> {
         for edit in edits {
             match edit {
                 HelmValueEdit::Directive(edit) => {
-                    is_sized |= [MAXMEMORY, MAXMEMORY_CLIENTS].contains(&&*edit.name)
-                        || edit.name.starts_with("client-output-buffer-limit");
+                    is_sized |= edit.name == MAXMEMORY || edit.name.starts_with("client-output-buffer-limit");
                 }
                 HelmValueEdit::Set { key, value } => {
                     sets_limit |= key.ends_with("limits.memory") || value.pointer(LIMIT).is_some();

@@ -26,5 +26,7 @@ pub(crate) use self::pods::{
 };
 pub(crate) use self::resource_quota::{QuotaMemoryBound, ResourceQuota};
 pub(crate) use self::scope::{QuotaScopes, ScopeError};
-pub(crate) use self::surge::{count_extra_pods_during_rollout, count_pods_on_current_template, count_updated_pods};
+pub(crate) use self::surge::{
+    count_extra_pods_during_rollout, count_pods_on_current_template, count_updated_pods, is_rolling_out,
+};
 pub(crate) use self::usage::{ComponentChanges, OtherQuotaUsers};

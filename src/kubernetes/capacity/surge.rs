@@ -42,6 +42,18 @@ pub(crate) fn count_pods_on_current_template(workload: &Value) -> u64 {
     count_updated_pods(workload)
 }
 
+/// Returns true while a workload's status shows an unfinished rollout, or a Pod that is not ready. `declared` is the
+/// number of Pods in the spec that the status is about.
+pub(crate) fn is_rolling_out(workload: &Value, declared: Option<u64>) -> bool {
+    let count = |field: &str| workload["status"][field].as_u64().unwrap_or(0);
+    let mut wanted = count("replicas").max(count("desiredNumberScheduled"));
+    if count("observedGeneration") > 0 {
+        // The status does not count a Pod that a quota refuses.
+        wanted = wanted.max(declared.unwrap_or(0));
+    }
+    count("readyReplicas").max(count("numberReady")).min(count_updated_pods(workload)) < wanted
+}
+
 /// Returns the number of updated Pods in a workload's status, even if that status lags behind the spec.
 pub(crate) fn count_updated_pods(workload: &Value) -> u64 {
     let status = &workload["status"];

@@ -26,6 +26,7 @@ pub(super) const START_FILE: StartFile = StartFile {
     default_path: "/etc/redis/external.conf.d/redis-additional.conf",
     init_container: "init-config",
     maxmemory_variable: "REDIS_MAX_MEMORY",
+    expansion_variable: "EXPAND_EXTERNAL_CONFIG",
     image: "opstree",
     gate: GATE,
     cost_without: "a server starts without maxmemory, unless you set it in additionalRedisConfig too",

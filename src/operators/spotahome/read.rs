@@ -262,7 +262,6 @@ fn add_settings_common_to_servers_and_sentinels(
     draft.set_value_at(&container("name"), container_name);
     draft.copy_named_fields_from_block(CONTAINER, block_pointer, &["image", "resources", "command"]);
     draft.set_value_at(&container("image"), resource.text_at_or_default(&field("image"), image));
-    draft.facts.may_run_redis_6 = resource.text_at(&field("image")).is_empty();
     if resource.list_at(&field("command")).is_empty() {
         draft.set_value_at(&container("command"), [&[program], default_arguments].concat());
     }

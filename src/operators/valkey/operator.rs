@@ -66,6 +66,7 @@ impl ResourceOperator for Valkey {
         json!({
             "config": config,
             "sidecars": sidecars,
+            "metadata": json::at(resource, "/spec/podMetadata"),
             "server": copy_named_members(servers.first().copied(), &["env", "args"]),
             "scheduling": copy_named_members(json::at(resource, "/spec/scheduling"), &["affinity", "tolerations", "nodeSelector"]),
         })

@@ -38,7 +38,7 @@ const OWN_DIRECTIVES: [(&str, &str); 9] = [
 
 pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
     let shards = resource.number_at("/spec/shards").unwrap_or(1).max(1);
-    let replicas = resource.number_at("/spec/replicas").unwrap_or(0);
+    let replicas = count_replicas_per_shard(resource);
     let cluster = format!("valkey-{}", resource.name.name);
     let nodes = (0..shards).flat_map(|shard| (0..=replicas).map(move |index| (shard, index)));
     let others: Vec<(u64, u64)> = nodes.take(MAX_NODES).skip(1).collect();
@@ -57,6 +57,16 @@ pub(super) fn expand_into_components(resource: &OperatorResource) -> Expansion {
         });
     }
     Expansion::new(components, notes)
+}
+
+fn count_replicas_per_shard(resource: &OperatorResource) -> u64 {
+    resource.number_at("/spec/replicasPerShard").or(resource.number_at("/spec/replicas")).unwrap_or(0)
+}
+
+/// Returns true if the resource has a field that only v0.9.0 and later know.
+fn needs_version_0_9(resource: &OperatorResource) -> bool {
+    let fields = ["/spec/replicasPerShard", "/spec/acl", "/spec/probes", "/spec/failover"];
+    fields.iter().any(|field| resource.non_null_value_at(field).is_some())
 }
 
 fn build_node_draft<'a>(
@@ -82,15 +92,14 @@ fn build_node_draft<'a>(
     for probe in PROBES {
         draft.record_derived_from_field(&format!("{CONTAINER}/{probe}"), "/spec/containers");
     }
+    copy_probe_timings(&mut draft);
     draft.record_copied_from_field(&format!("{CONTAINER}/image"), "/spec/image");
     draft.copy_field_from_resource(&format!("{CONTAINER}/resources"), "/spec/resources");
     draft.copy_field_from_resource(&format!("{POD}/securityContext"), "/spec/podSecurityContext");
     draft.copy_named_fields_from_block(POD, "/spec", &["terminationGracePeriodSeconds", "imagePullSecrets"]);
     let scheduling = ["affinity", "tolerations", "nodeSelector", "topologySpreadConstraints", "priorityClassName"];
     draft.copy_named_fields_from_block(POD, "/spec/scheduling", &scheduling);
-    if resource.number_at("/spec/replicas").is_some_and(|replicas| replicas > 0)
-        && !spreads_shard_pods_over_nodes_or_zones(resource)
-    {
+    if count_replicas_per_shard(resource) > 0 && !spreads_shard_pods_over_nodes_or_zones(resource) {
         draft.record_disabled_feature_and_field_to_enable_it(
             OperatorFeature::ShardSpread,
             "/spec/scheduling/node/spread/shard/mode",
@@ -132,11 +141,27 @@ fn build_server_container(resource: &OperatorResource) -> Value {
     for probe in [&mut liveness, &mut startup] {
         json_patch::merge(probe, &json!({"exec": {"command": command}}));
     }
+    if resource.text_at("/spec/probes/liveness/mode") == "Disabled" {
+        liveness = Value::Null;
+    }
     json!({
         "name": "server", "image": resource.text_at_or_default("/spec/image", DATED_FACTS.default_server_image_of_operator(OPERATOR)),
         "command": ["valkey-server", "/config/valkey.conf"],
         "livenessProbe": liveness, "readinessProbe": probe(2, 5), "startupProbe": startup,
     })
+}
+
+fn copy_probe_timings(draft: &mut ComponentDraft) {
+    for probe in PROBES {
+        let block = format!("/spec/probes/{}", probe.trim_end_matches("Probe"));
+        for timing in ["initialDelaySeconds", "periodSeconds", "timeoutSeconds", "failureThreshold", "successThreshold"]
+        {
+            let field = format!("{block}/{timing}");
+            if draft.resource.number_at(&field).is_some() {
+                draft.copy_field_from_resource(&format!("{CONTAINER}/{probe}/{timing}"), &field);
+            }
+        }
+    }
 }
 
 fn add_exporter_if_enabled(draft: &mut ComponentDraft) {
@@ -167,7 +192,8 @@ fn build_valkey_conf_lines(resource: &OperatorResource, notes: &mut Vec<FieldNot
     let mut lines = Vec::new();
     for (name, value) in sorted {
         let (pointer, value) = (Pointer::new("/spec/config").key(name), scalar_to_string(value));
-        if let Some((_, own)) = OWN_DIRECTIVES.iter().find(|(own_name, own)| own_name == name && *own != value) {
+        if let Some((_, own)) = list_own_directives(resource).find(|(own_name, own)| own_name == name && *own != value)
+        {
             let why = format!("has no effect: the operator sets it to {own} after it");
             notes.push(FieldNote::for_ignored_field(pointer.as_str(), &why, "remove the entry"));
         }
@@ -175,9 +201,14 @@ fn build_valkey_conf_lines(resource: &OperatorResource, notes: &mut Vec<FieldNot
             lines.push(ConfigFileLine::from_resource_field(format!("{name} {value}"), pointer.as_str()));
         }
     }
-    let own = OWN_DIRECTIVES.iter().filter(|(name, _)| should_include_directive_in_model(resource, name));
+    let own = list_own_directives(resource).filter(|(name, _)| should_include_directive_in_model(resource, name));
     lines.extend(own.map(|(name, value)| ConfigFileLine::hardcoded(format!("{name} {value}"))));
     lines
+}
+
+fn list_own_directives(resource: &OperatorResource) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let is_new = needs_version_0_9(resource);
+    OWN_DIRECTIVES.into_iter().filter(move |(name, _)| !is_new || *name != "cluster-node-timeout")
 }
 
 /// Returns false for a directive that is left out of the modelled valkey.conf, because it would cause wrong findings:
@@ -193,12 +224,14 @@ fn should_include_directive_in_model(resource: &OperatorResource, directive: &st
     }
 }
 
-/// Returns true if the user `default` needs no password. The operator's ACL file defines that user only if `spec.users`
-/// does.
+/// Returns true if the user `default` needs no password. If the resource does not declare that user, it is open before
+/// v0.9.0, and off from then on.
 fn can_default_user_log_in_without_password(resource: &OperatorResource) -> bool {
-    match resource.list_at("/spec/users").iter().find(|user| text_at(user, "/name") == "default") {
-        Some(user) => user["nopass"] == true && user["enabled"] != false,
-        None => !resource.has_non_empty_value_at("/spec/config/requirepass"),
+    let find_default = |list| resource.list_at(list).iter().find(|user| text_at(user, "/name") == "default");
+    match (find_default("/spec/acl/users"), find_default("/spec/users")) {
+        (Some(user), _) => user["password"]["type"] == "Any" && user["state"] != "Disabled",
+        (None, Some(user)) => user["nopass"] == true && user["enabled"] != false,
+        (None, None) => !needs_version_0_9(resource) && !resource.has_non_empty_value_at("/spec/config/requirepass"),
     }
 }
 
@@ -308,6 +341,27 @@ fn merge_container_patch(
             Value::Number(number) if number.as_u64() == Some(0) && key.ends_with("Seconds") => {}
             Value::Null => {}
             _ => draft.copy_field_from_resource(workload_pointer.as_str(), field_pointer.as_str()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::Snapshot;
+    use crate::operators::table::expand_including_identical_workloads;
+
+    fn expand(spec: &Value) -> Expansion {
+        let metadata = json!({"name": "grid", "namespace": "web"});
+        let resource =
+            json!({"apiVersion": "valkey.io/v1alpha1", "kind": "ValkeyCluster", "metadata": metadata, "spec": spec});
+        expand_including_identical_workloads(&resource, &Snapshot::new()).unwrap()
+    }
+
+    #[test]
+    fn both_words_for_replicas_count_the_nodes() {
+        for word in ["replicas", "replicasPerShard"] {
+            assert_eq!(expand(&json!({"shards": 3, word: 1})).components.len(), 6, "{word}");
         }
     }
 }

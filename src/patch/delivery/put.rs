@@ -7,8 +7,11 @@ use super::env::{EnvVariable, hide_password_in_original};
 use super::path::DeliveryPath;
 use super::script::Script;
 use super::{args, overlay};
+use crate::kubernetes::json;
 use crate::patch::edit::TreeError;
-use crate::workload::{Delivery, Workload};
+use crate::redis::DEFAULT_SAVE_OPTIONS;
+use crate::rules::SAVE;
+use crate::workload::{Config, Delivery, Workload};
 
 /// The result of adding a directive to a workload.
 #[derive(Debug)]
@@ -19,6 +22,16 @@ pub(crate) struct AddedDirective {
     pub(crate) was: Option<Value>,
     /// True if adding the directive changed the object.
     pub(crate) is_changed: bool,
+}
+
+/// Returns true if an argument would stop the server in `container` from saving. `workload` may be the model from
+/// before the last edits of `object`.
+pub(crate) fn lacks_save_points_for_argument(object: &Value, workload: &Workload, container: &str) -> bool {
+    let Some(server) = workload.servers().find(|server| server.name == container) else { return false };
+    server.config.as_ref().is_some_and(Config::needs_save_points_with_first_argument)
+        && !server.at.find(object).is_some_and(|written| json::mentions(written, DEFAULT_SAVE_OPTIONS))
+        && !args::has_option_named(object, &server.at, SAVE)
+        && !Script { container: &server.at, owned: &[] }.has_option_named(object, SAVE)
 }
 
 /// Adds a directive to `object` so that the Redis server in `container` reads it. Returns `None` if no delivery path

@@ -2,7 +2,7 @@
 //! a file. The tail of a text is the trailing run of directives whose names the caller passes in. The text before the
 //! tail belongs to the user.
 
-use super::directive::Directive;
+use super::directive::{DEFAULT_SAVE_POINTS, Directive};
 use crate::redis::split_directive_name_and_value;
 
 /// The most bytes that are searched backwards for the start of a directive. Owned directives are short, and the text
@@ -101,6 +101,11 @@ impl DirectiveSyntax {
 
     /// Splits `text` into the preceding text and the last directive; `None` if `text` does not end with a directive.
     fn split_last_directive(self, text: &str) -> Option<(&str, Directive<'_>)> {
+        if self == Self::Options
+            && let Some(before) = text.strip_suffix(&self.format_directive(DEFAULT_SAVE_POINTS))
+        {
+            return Some((before.trim_end(), DEFAULT_SAVE_POINTS));
+        }
         let mut starts = (0..text.len()).rev().take(MAX_SEARCHED_BYTES);
         let start = starts.find(|start| self.directive_starts_at(text.as_bytes(), *start))?;
         let (before, last) = text.split_at_checked(start)?;

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use crate::kubernetes::Quantity;
 use crate::patch::delivery::env::hide_password_in_original;
+use crate::redis::DEFAULT_SAVE_OPTIONS;
 use crate::rules::maxmemory::size;
 use crate::rules::{Derived, OwnedMaxmemory, OwnedValue, OwnedValues};
 
@@ -156,6 +157,11 @@ impl Entry {
     #[must_use]
     pub(crate) fn awaited() -> Self {
         Self { via: None, set: Value::Null, was: None, limit: None, derive: None }
+    }
+
+    /// Returns true for the save points that went with an old Redis's first argument. No rule asks for them.
+    pub(crate) fn is_default_save_points(&self) -> bool {
+        self.set == DEFAULT_SAVE_OPTIONS
     }
 
     /// Returns true if the entry is a delivered directive or is awaited, and false for a field that Plimsoll set.

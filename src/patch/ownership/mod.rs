@@ -9,6 +9,7 @@ mod follow;
 pub(crate) mod mark;
 mod marked;
 pub(crate) mod order;
+mod outdated;
 pub(crate) mod owned;
 pub(super) mod probe_argument;
 pub(crate) mod receipt;

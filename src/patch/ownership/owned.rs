@@ -11,10 +11,13 @@ use crate::rules::{OwnedValue, OwnedValues};
 
 /// Converts the `present` and the `waiting` entries to the form that rules read.
 pub(crate) fn build_owned_values(present: &Mark, waiting: &Mark) -> OwnedValues {
-    let present = present.entries.iter().map(|(key, entry)| entry.to_owned_value(key));
-    let waiting =
-        waiting.entries.iter().map(|(key, entry)| OwnedValue { is_waiting: true, ..entry.to_owned_value(key) });
-    present.chain(waiting).collect()
+    let mut values = Vec::new();
+    for (mark, is_waiting) in [(present, false), (waiting, true)] {
+        for (key, entry) in mark.entries.iter().filter(|(_, entry)| !entry.is_default_save_points()) {
+            values.push(OwnedValue { is_waiting, ..entry.to_owned_value(key) });
+        }
+    }
+    values.into_iter().collect()
 }
 
 /// Returns true if `object` still has the value that `mark` lists under `key`.

@@ -34,6 +34,12 @@ impl Rollout {
             at.is_none_or(|at| edit::set(&mut object, &at, was.clone()).is_err())
         });
         let is_any_restored = mark.entries.len() < self.mark.entries.len();
-        is_any_restored.then(|| Self { object, carried: self.carried.clone(), waiting: self.waiting.clone(), mark })
+        is_any_restored.then(|| Self {
+            object,
+            carried: self.carried.clone(),
+            waiting: self.waiting.clone(),
+            mark,
+            running_revision: self.running_revision.clone(),
+        })
     }
 }

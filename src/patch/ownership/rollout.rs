@@ -29,6 +29,8 @@ pub struct Rollout {
     pub(crate) waiting: Mark,
     /// The entries of the owned values that `object` currently has.
     pub(crate) mark: Mark,
+    /// The owned values of a revision whose Pods still run, if this rollout must not replace them.
+    pub(crate) running_revision: Option<Mark>,
 }
 
 /// The received and the stored object of an admission request.
@@ -74,7 +76,7 @@ pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
     }
     overlay::remove_unmounted_overlay_volumes(&mut object);
     lower_owned_requests_to_limits(&mut object, &mut mark);
-    Rollout { object, carried: previously_owned, waiting: Mark::default(), mark }
+    Rollout { object, carried: previously_owned, waiting: Mark::default(), mark, running_revision: None }
 }
 
 impl Rollout {

@@ -147,7 +147,7 @@ fn derive_value_for_lower_limit(key: &Key, entry: &Entry, limit: u64) -> Option<
     if let Some(buffer) = OutputBufferClass::from_directive_name(&key.path) {
         return Some(buffer.format_directive_value(limit));
     }
-    let planned_maxmemory = entry.maxmemory_bytes()?;
+    let planned_maxmemory = entry.maxmemory_bytes().filter(|_| key.path == size::MAXMEMORY)?;
     let derived = if let Some(derivation) = entry.derive.as_deref().and_then(Derivation::parse) {
         derivation.derive_maxmemory_from_limit(ForkBehavior::Maybe, limit)?
     } else {

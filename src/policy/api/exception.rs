@@ -117,7 +117,8 @@ fn validate_workload_reference(workload: &RawWorkload, field_path: &Path, errors
 /// Returns an error message if an exception's `rule_id` names no rule that can be waived; `None` if the id is valid.
 fn error_message_if_rule_id_cannot_be_waived(rule_id: &str) -> Option<String> {
     let Some(custom) = rule_id.strip_prefix("custom/") else {
-        return rules::entry(rule_id).is_none().then(|| format_error_for_unknown_or_report_only_rule(rule_id));
+        let is_known = rules::entry(rule_id).is_some() || rules::DELETED.contains(&rule_id);
+        return (!is_known).then(|| format_error_for_unknown_or_report_only_rule(rule_id));
     };
     let is_whole = custom
         .split_once('/')

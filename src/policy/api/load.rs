@@ -153,6 +153,7 @@ fn apply_rule_settings(
         let field_path = field_path.key(&id);
         match rules::entry(&id) {
             Some(entry) => diagnostics.extend(apply_rule_setting_and_return_errors(policy, entry, rule, &field_path)),
+            None if rules::DELETED.contains(&id.as_str()) => {}
             None => diagnostics.push(Diagnostic::new(field_path, format_unknown_rule_error(&id))),
         }
     }

@@ -49,9 +49,9 @@ pub(crate) struct RawSpec {
     pub(crate) mode: Option<Mode>,
     /// How maxmemory is derived from the memory limit.
     pub(crate) maxmemory: RawMaxmemory,
-    /// The version, such as 0.12, to which the rules are pinned: a newer rule only warns. Unset: the installation's.
+    /// The version, such as 0.13, to which the rules are pinned: a newer rule only warns. Unset: the installation's.
     #[schemars(length(max = 32), extend("x-kubernetes-validations" = [
-        {"rule": r"self.matches('^([0-9]{1,4}[.][0-9]{1,4}|latest)?$')", "message": "write a number, such as 0.12, or latest"}
+        {"rule": r"self.matches('^([0-9]{1,4}[.][0-9]{1,4}|latest)?$')", "message": "write a number, such as 0.13, or latest"}
     ]))]
     pub(crate) ruleset: Option<String>,
     /// The purpose of the servers. A workload's annotation `plimsoll.dev/purpose` can only make it
@@ -283,6 +283,10 @@ fn rules_schema(generator: &mut SchemaGenerator) -> Schema {
         let params = entry.schema(generator);
         properties
             .insert(alias.to_owned(), build_rule_entry_schema(&format!("Another name for {}", entry.info.id), &params));
+    }
+    for id in rules::DELETED {
+        let no_params = json_schema!({"type": "object"});
+        properties.insert(id.to_owned(), build_rule_entry_schema("A deleted rule, which has no effect", &no_params));
     }
     json_schema!({"type": "object", "properties": properties, "additionalProperties": false, KEY_NOUN_KEYWORD: "rule"})
 }

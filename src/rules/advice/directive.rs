@@ -1,5 +1,6 @@
 //! Builds the fixes that set a directive on a server, each with its delivery, its applicability and its description.
 
+use crate::redis::DEFAULT_SAVE_OPTIONS;
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::context::Context;
 use crate::rules::finding::applicability::Applicability;
@@ -7,7 +8,7 @@ use crate::rules::finding::cost::FixSideEffect;
 use crate::rules::finding::fix::{Edit, Fix};
 use crate::rules::finding::remark::{ReasonStyle, ViolationRemark, format_advice_with_remarks};
 use crate::rules::maxmemory::derived::Derived;
-use crate::workload::{Container, Delivery, Fact, format_assuming_that_phrase};
+use crate::workload::{Config, Container, Delivery, Fact, format_assuming_that_phrase};
 
 /// The redis.conf directive that schedules RDB snapshots.
 pub(crate) const SAVE: &str = "save";
@@ -70,13 +71,17 @@ impl Fix {
         }
         let line = format!("{name} {text}");
         let by_hand = format_manual_edit_advice(server, &line, remarks.clone());
+        let needs_save_points =
+            name != SAVE && server.config.as_ref().is_some_and(Config::needs_save_points_with_first_argument);
+        let options =
+            if needs_save_points { format!("--{SAVE} {DEFAULT_SAVE_OPTIONS} --{line}") } else { format!("--{line}") };
         let description = match &*server.delivery_of(name) {
-            Delivery::Script => format!("add `--{line}` to the start script"),
+            Delivery::Script => format!("add `{options}` to the start script"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
-                Some(command) => format!("set args to `{} --{line}`", command.join(" ")),
-                None => format!("add `--{line}` to args"),
+                Some(command) => format!("set args to `{} {options}`", command.join(" ")),
+                None => format!("add `{options}` to args"),
             },
-            Delivery::Env(variable) => format!("add `--{line}` to env {variable}"),
+            Delivery::Env(variable) => format!("add `{options}` to env {variable}"),
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
             Delivery::Display(reason) => {
                 remarks.push(ViolationRemark::Caveat(reason.clone()));

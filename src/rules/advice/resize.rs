@@ -6,7 +6,6 @@ use crate::rules::advice::step::AdviceStep;
 use crate::rules::finding::ViolationMessage;
 use crate::rules::finding::applicability::Applicability;
 use crate::rules::finding::fix::Fix;
-use crate::rules::maxmemory::resilient::OutputBufferClass;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::scene::Scene;
 use crate::workload::Container;
@@ -19,8 +18,7 @@ pub(in crate::rules) struct ResizeEdit {
     pub(in crate::rules) fix: Fix,
 }
 
-/// Raises the limit, the request, a written maxmemory and Plimsoll's `maxmemory-clients`. A missing directive is left to
-/// its own rule.
+/// Raises the limit, the request and a written maxmemory. A missing directive is left to its own rule.
 pub(in crate::rules) fn list_resize_edits(scene: &Scene, server: &Container, limit: u64) -> Vec<ResizeEdit> {
     let Some(old) = server.memory.limit_bytes().filter(|old| *old < limit) else { return Vec::new() };
     // A container may not have more than its Pod.
@@ -48,16 +46,6 @@ pub(in crate::rules) fn list_resize_edits(scene: &Scene, server: &Container, lim
         let value = DirectiveValue::from(size::format_redis_size(derived)).derived(text.clone(), derivation.name());
         let fix = Fix::for_setting_directive(scene.context(), server, MAXMEMORY, value, Vec::new());
         edits.push(edit(format!("{}/{MAXMEMORY}", server.name), fix));
-    }
-
-    let total = OutputBufferClass::Total;
-    let (name, before) = (total.directive_name(), total.format_directive_value(old));
-    let after = total.format_directive_value(limit);
-    // Any other value is the owner's choice.
-    let setting = server.config.as_ref().map(|config| config.directive(name));
-    if after != before && setting.is_some_and(|fact| fact.value().is_some_and(|written| written.value == before)) {
-        let fix = scene.propose_directive_as_for_new_server(server, name, DirectiveValue::from(after));
-        edits.push(edit(format!("{}/{name}", server.name), fix));
     }
     edits
 }

@@ -107,12 +107,7 @@ impl<'a> Context<'a> {
         self.door == Door::Admission && workload.object.kind == "Pod" && self.old.is_some()
     }
 
-    pub(in crate::rules) fn raise_derived_maxmemory_to_owned_value(
-        &self,
-        container: &str,
-        limit_bytes: u64,
-        derived_bytes: u64,
-    ) -> u64 {
+    fn raise_derived_maxmemory_to_owned_value(&self, container: &str, limit_bytes: u64, derived_bytes: u64) -> u64 {
         match self.owned.maxmemory(container) {
             _ if self.derivation.asked_share().is_some() => derived_bytes,
             // Even with a higher limit, the current formula may give less than the maxmemory that Plimsoll owns.

@@ -18,7 +18,7 @@ pub(crate) fn has_dormant_eviction_policy(server: &Container) -> bool {
     has_no_maxmemory(server) && find_evicting_maxmemory_policy(server).is_some()
 }
 
-/// Says how to accept a change. The annotation would accept later changes too, so it must not stay.
+/// Says how to accept a change.
 pub(crate) fn advise_annotation(rule_ids: &str) -> String {
-    format!("add `{IGNORE}: {rule_ids}` to the workload's own annotations, and remove it after the deploy")
+    format!("add `{IGNORE}: {rule_ids}` to the workload's own annotations")
 }

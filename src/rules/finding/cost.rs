@@ -51,8 +51,6 @@ pub(crate) enum FixSideEffect {
     NoClusterIp,
     NoSnapshots,
     DropsSubscribers,
-    /// The clients with the largest buffers are disconnected once all buffers together reach their limit.
-    DropsClients,
     /// An operator sends the value only after the server has started. The string is that operator's message about it.
     AppliedAfterStart(&'static str),
     /// A replica's full sync starts over if clients write more than `bytes_per_second`, because its output buffer
@@ -80,7 +78,6 @@ impl FixSideEffect {
                 None => Some(Self::RefusesWrites { may_be_cache: true }),
             },
             _ if directive == OutputBufferClass::Subscriber.directive_name() => Some(Self::DropsSubscribers),
-            _ if directive == OutputBufferClass::Total.directive_name() => Some(Self::DropsClients),
             _ => None,
         }
     }
@@ -134,7 +131,6 @@ impl FixSideEffect {
             }
             Self::CapsMemory => "the server can't grow beyond its new limit".to_owned(),
             Self::DropsSubscribers => "a slow subscriber is disconnected and loses messages".to_owned(),
-            Self::DropsClients => "slow clients are cut off".to_owned(),
             Self::RestartsSync { bytes_per_second, .. } => {
                 format!(
                     "a replica can't sync above about {}/s of writes",
@@ -196,7 +192,6 @@ impl fmt::Display for FixSideEffect {
             Self::DropsSubscribers => {
                 formatter.write_str("a subscriber that falls further behind is disconnected and loses messages")
             }
-            Self::DropsClients => formatter.write_str("clients with huge buffers are disconnected"),
             Self::RestartsSync { bytes_per_second, speed } => write!(
                 formatter,
                 "a replica may never finish its sync: above about {} of writes a second{}, it starts over",

@@ -115,7 +115,7 @@ impl BufferBound {
 }
 
 /// Reads `maxmemory-clients`, whose value is a size or a percentage of maxmemory.
-pub(super) fn read_maxmemory_clients(config: &Config) -> BufferBound {
+fn read_maxmemory_clients(config: &Config) -> BufferBound {
     let value = match config.directive(MAXMEMORY_CLIENTS) {
         Fact::Set(setting) => setting.value,
         Fact::Unset => return BufferBound::Unlimited,

@@ -10,7 +10,8 @@ use std::fmt;
 use super::buffers::OutputBufferLimits;
 use super::disk::SaveLoadSpeed;
 use super::ratio::Ratio;
-use crate::workload::{Container, Fields, Persistence, Topology, Workload};
+use super::resilient::ForkBehavior;
+use crate::workload::{Container, Fields, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
 /// The memory that a server without data uses.
@@ -86,13 +87,13 @@ impl Demand {
     #[must_use]
     pub(crate) fn of(workload: &Workload, server: &Container, writes: Writes) -> Self {
         let config = server.config.as_ref();
-        let persists = config.and_then(|config| config.persistence.value()) != Some(&Persistence::None);
+        let may_fork = ForkBehavior::for_server(workload, server) == ForkBehavior::Maybe;
         let demand = if workload.topology != Topology::Standalone
             || config.is_some_and(|config| config.has_replicas_elsewhere)
         {
             Self::for_replicated_server(writes)
         } else {
-            Self::for_standalone_server(persists.then_some(writes))
+            Self::for_standalone_server(may_fork.then_some(writes))
         };
         Self {
             speed: SaveLoadSpeed::under_cpu_limit(config.and_then(|config| config.cpu_limit)),

@@ -1,6 +1,6 @@
 //! Sizes a memory limit. Every limit that Plimsoll writes or advises for a Redis server comes from [`Sizing::limit`].
 
-use super::buffers::{BufferBound, read_maxmemory_clients};
+use super::buffers::BufferBound;
 use super::derivation::{Derivation, DeriveMethod};
 use super::headroom::{Demand, Writes, memory_needed_without_fork};
 use super::resilient::{ForkBehavior, OutputBufferClass};
@@ -116,7 +116,7 @@ impl Sizing {
                 // A full sync needs the fork and the buffer at once.
                 OutputBufferClass::Replica => self.demand.parts(maxmemory).fork,
                 // This buffer was measured at 25% above its limit.
-                OutputBufferClass::Subscriber | OutputBufferClass::Total => buffer.bytes / 4,
+                OutputBufferClass::Subscriber => buffer.bytes / 4,
             };
             let peak = memory_needed_without_fork(maxmemory).saturating_add(buffer.bytes).saturating_add(beside);
             if buffer.exceeds_share_of(limit) && peak > limit {
@@ -124,14 +124,6 @@ impl Sizing {
             }
         }
         None
-    }
-
-    /// Returns true if `limit` holds the owner's buffer for a subscriber, which Plimsoll's total would cut short.
-    pub(crate) fn holds_subscriber_above_total(&self, maxmemory: u64, limit: u64) -> bool {
-        let [_, subscriber] = self.buffers;
-        let alone = Self { buffers: [None, subscriber], ..*self };
-        subscriber.is_some_and(|buffer| buffer.bytes > OutputBufferClass::Total.share_of_limit(limit))
-            && alone.find_overflowing_buffer(maxmemory, limit).is_none()
     }
 
     fn holds(&self, need: Need, limit: u64) -> bool {
@@ -199,13 +191,6 @@ fn read_owners_buffer(
 ) -> Option<OutputBuffer> {
     let (config, limits) = (server.config.as_ref()?, demand.output_buffer_limits());
     let limit = server.memory.limit_bytes().unwrap_or(0);
-    // Plimsoll's total grows with the limit, so no limit would ever hold a subscriber that only the total stops.
-    if class == OutputBufferClass::Subscriber
-        && let BufferBound::Bytes(total) = read_maxmemory_clients(config)
-        && total <= OutputBufferClass::Total.share_of_limit(limit)
-    {
-        return None;
-    }
     let has_replicas =
         config.has_replicas_elsewhere || !matches!(workload.topology, Topology::Standalone | Topology::Unknown);
     let bytes = match (class, config.directive(class.directive_name())) {

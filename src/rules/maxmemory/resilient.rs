@@ -5,7 +5,7 @@
 
 use super::derived::Derived;
 use super::size;
-use crate::redis::{MAXMEMORY_CLIENTS, REPLICA_BUFFER, SUBSCRIBER_BUFFER};
+use crate::redis::{REPLICA_BUFFER, SUBSCRIBER_BUFFER};
 use crate::workload::{Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
@@ -33,13 +33,13 @@ pub(crate) enum ForkBehavior {
 }
 
 impl ForkBehavior {
-    /// Determines from the model if `server` may fork. At admission the model does not show replicas in other
-    /// workloads.
+    /// Determines if `server` may fork; nothing else does. A replica's sync needs a fork, and the webhook sees no
+    /// replicas in other workloads, so a name such as `cart-master` counts as a sign of them.
     pub(crate) fn for_server(workload: &Workload, server: &Container) -> Self {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
         let is_followed = server.config.as_ref().is_some_and(|config| config.has_replicas_elsewhere);
-        if never && !is_followed { Self::Never } else { Self::Maybe }
+        if never && !is_followed && !workload.is_named_like_part { Self::Never } else { Self::Maybe }
     }
 
     /// Returns the largest maxmemory whose peak fits a limit, in whole MiB.
@@ -75,23 +75,18 @@ pub(crate) fn has_spare_memory_for_output_buffers(server: &Container) -> bool {
 pub(crate) enum OutputBufferClass {
     Replica,
     Subscriber,
-    /// All clients together, except replicas.
-    Total,
 }
 
 impl OutputBufferClass {
     /// Finds the buffer that a directive limits.
     pub(crate) fn from_directive_name(directive_name: &str) -> Option<Self> {
-        [Self::Replica, Self::Subscriber, Self::Total]
-            .into_iter()
-            .find(|buffer| buffer.directive_name() == directive_name)
+        [Self::Replica, Self::Subscriber].into_iter().find(|buffer| buffer.directive_name() == directive_name)
     }
 
     pub(crate) fn directive_name(self) -> &'static str {
         match self {
             Self::Replica => REPLICA_BUFFER,
             Self::Subscriber => SUBSCRIBER_BUFFER,
-            Self::Total => MAXMEMORY_CLIENTS,
         }
     }
 
@@ -111,7 +106,6 @@ impl OutputBufferClass {
                 let hard = hard.min(DEFAULT_SUBSCRIBER_BYTES);
                 format!("{} {} 60", size::format_redis_size(hard), size::format_redis_size(hard / 4))
             }
-            Self::Total => size::format_redis_size(hard),
         }
     }
 
@@ -121,45 +115,28 @@ impl OutputBufferClass {
             && (self != Self::Subscriber || self.share_of_limit(memory_limit) < DEFAULT_SUBSCRIBER_BYTES)
     }
 
-    /// Returns true if the image of `server` is known to start with this class's directive.
-    pub(crate) fn is_accepted_by(self, server: &Container) -> bool {
-        self != Self::Total || server.accepts_maxmemory_clients
-    }
-
     /// Returns the buffer's directive value for `server`, and its derivation for the mark; `None` if the server's
-    /// memory limit does not call for the directive, or if its image may refuse it.
+    /// memory limit does not call for the directive.
     pub(crate) fn derive_directive_value(self, server: &Container) -> Option<(String, Derived)> {
-        if !self.is_accepted_by(server) {
-            return None;
-        }
         let limit = server.memory.limit_bytes().filter(|limit| self.needs_directive_under_limit(*limit))?;
-        let by = self.memory_limit_divisor().map_or_else(|| "room".to_owned(), |divisor| format!("share:1/{divisor}"));
+        let by = format!("share:1/{}", self.memory_limit_divisor());
         Some((self.format_directive_value(limit), Derived { limit: server.memory.limit_text()?, by }))
     }
 
-    /// Returns the bytes of a memory limit that this buffer may take. The total gets all that the largest data set and
-    /// the server itself leave, so that a client is dropped only when a full server is about to be killed.
+    /// Returns the bytes of a memory limit that this buffer may take.
     pub(crate) fn share_of_limit(self, memory_limit: u64) -> u64 {
-        if let Some(divisor) = self.memory_limit_divisor() {
-            return memory_limit / divisor;
-        }
-        let data = ForkBehavior::Never.largest_maxmemory_for_limit(memory_limit);
-        memory_limit.saturating_sub(EMPTY_SERVER_BYTES).saturating_sub(data)
+        memory_limit / self.memory_limit_divisor()
     }
 
     /// Says how the value follows from the memory limit.
     pub(crate) fn describe_share(self) -> String {
-        match self.memory_limit_divisor() {
-            Some(divisor) => format!("1/{divisor} of the limit"),
-            None => "what the limit leaves beside the data".to_owned(),
-        }
+        format!("1/{} of the limit", self.memory_limit_divisor())
     }
 
-    fn memory_limit_divisor(self) -> Option<u64> {
+    fn memory_limit_divisor(self) -> u64 {
         match self {
-            Self::Replica => Some(REPLICA_DIVISOR),
-            Self::Subscriber => Some(SUBSCRIBER_DIVISOR),
-            Self::Total => None,
+            Self::Replica => REPLICA_DIVISOR,
+            Self::Subscriber => SUBSCRIBER_DIVISOR,
         }
     }
 }
@@ -178,13 +155,6 @@ mod tests {
             }
             assert_eq!(forks.largest_maxmemory_for_limit(0), 0);
             assert!(forks.largest_maxmemory_for_limit(u64::MAX) > 0);
-        }
-    }
-
-    #[test]
-    fn all_clients_get_the_room_beside_the_data_and_the_server() {
-        for (limit, room) in [(0, "8mb"), (32, "8mb"), (64, "20mb"), (128, "44mb"), (256, "92mb"), (1024, "380mb")] {
-            assert_eq!(OutputBufferClass::Total.format_directive_value(limit * MIB), room);
         }
     }
 

@@ -222,7 +222,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         let mut limit = Some(0);
         for scenario in scenarios {
             let OomScenario::Buffer { reader, bytes } = *scenario else { continue };
-            bounds.steps.push(self.suggest_output_buffer_limit(reader));
+            bounds.steps.push(self.suggest_step_against_buffer(reader, bytes));
             limit =
                 limit.zip(bytes).map(|(limit, bytes)| self.memory_limit_needed_for_buffer(reader, bytes).max(limit));
             match reader {
@@ -232,8 +232,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
                     bounds = bounds.with_note("its master needs the same line");
                     limit = None;
                 }
-                ClientClass::Pipelines => bounds = bounds.with_condition("it is Redis 7 or later"),
-                ClientClass::Replica | ClientClass::Subscriber => {}
+                ClientClass::Replica | ClientClass::Subscriber | ClientClass::Pipelines => {}
             }
         }
         let mut advice = vec![bounds.into()];
@@ -241,7 +240,7 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
         advice
     }
 
-    fn suggest_output_buffer_limit(&self, reader: ClientClass) -> AdviceStep {
+    fn suggest_step_against_buffer(&self, reader: ClientClass, buffer_bytes: Option<u64>) -> AdviceStep {
         // These shares of the memory above maxmemory proved safe in test runs. A replica gets the largest share,
         // because with a small buffer it never finishes a sync.
         let bytes = if reader == ClientClass::Replica {
@@ -258,7 +257,11 @@ impl<'a, 's> ServerAtMaxmemory<'a, 's> {
                 OutputBufferClass::Subscriber.directive_name(),
                 OutputBufferClass::Subscriber.format_capped_directive_value(self.limit, bytes),
             ),
-            ClientClass::Pipelines => AdviceStep::set_directive(OutputBufferClass::Total.directive_name(), bound),
+            // `maxmemory-clients` would cap these replies, but it can crash Redis.
+            ClientClass::Pipelines => {
+                let room = self.limit.saturating_sub(buffer_bytes.unwrap_or(0));
+                AdviceStep::LowerMaxmemory((room / MIB).max(1) * MIB)
+            }
         }
     }
 

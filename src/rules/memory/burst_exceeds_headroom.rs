@@ -104,10 +104,7 @@ mod tests {
             &tiny,
             "a stalled replica can kill it (buffer 256mb, maxmemory 48mb leaves 16Mi), as can a slow subscriber or many pipelines",
         );
-        advises::<Rule>(
-            &tiny,
-            "replica 10mb 0 0`, `client-output-buffer-limit pubsub 6mb 1536kb 60` and `maxmemory-clients 6mb`",
-        );
+        advises::<Rule>(&tiny, "38mb");
         advises::<Rule>(&tiny, "or raise the limit to 1024Mi");
         advises::<Rule>(
             &server_yaml("128Mi", "--maxmemory, 96mb, --save, ''"),

@@ -33,6 +33,7 @@ rule! {
     /// - On a public image: also a misspelt directive, such as `maxmemory-polcy`, and a misspelt choice, such as `allkeys_lru`.
     /// - On a release line that a newer one has superseded, such as `redis:7.4`: also any wrong value, such as `appendonly yse`
     ///   or `timeout 300s`.
+    /// - On Redis 6 or older: also a directive that came with Redis 7.0, such as `maxmemory-clients`.
     /// - On an exact release whose directives Plimsoll knows: also any unknown name or value.
     ///
     /// The rule also reports directives that stop the server in combination:
@@ -302,6 +303,21 @@ mod tests {
     fn finding_severities(fragment: &str) -> Vec<Severity> {
         let rule = crate::rules::entry("config-not-accepted").unwrap().build(None).unwrap();
         Fixture::new(fragment).findings(&*rule).iter().map(|finding| finding.severity).collect()
+    }
+
+    #[test]
+    fn redis_6_refuses_the_directives_of_redis_7() {
+        for line in ["--maxmemory-clients, 92mb", "--shutdown-timeout, '5'"] {
+            for image in ["redis:6.2-alpine", "redis:6", "redis:6.2.20", "redis:6.0.9", "redis:5"] {
+                finds::<ConfigNotAccepted>(
+                    &format!("{{image: '{image}', args: [{line}]}}"),
+                    "not a directive of Redis",
+                );
+            }
+            for image in ["redis:7.0", "redis", "valkey/valkey:7.2", "registry.example.com/redis:6.2"] {
+                passes::<ConfigNotAccepted>(&format!("{{image: '{image}', args: [{line}]}}"));
+            }
+        }
     }
 
     #[test]

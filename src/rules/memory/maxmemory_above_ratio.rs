@@ -14,7 +14,7 @@ use crate::rules::define::rule::ModelRule;
 use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::gap::fraction_of;
 use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
-use crate::rules::maxmemory::derivation::Derivation;
+use crate::rules::maxmemory::derivation::{Derivation, DeriveMethod};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size;
 use crate::workload::{Container, FactName, Workload};
@@ -51,7 +51,7 @@ rule! {
     ///
     /// ## Fix safety
     /// The fix lowers maxmemory. That is unsafe for a running server, which then evicts keys or refuses writes. It is safe for a
-    /// new workload only if the policy sets `spec.maxmemory.override: true`.
+    /// new workload only if the policy sets `spec.maxmemory.override: true`, and then lowers it to the ratio.
     ///
     /// ## Sources
     /// Measured with redis-server 7.0: a full server without a fork takes 1.06 to 1.08 x maxmemory, 12 MB when empty.
@@ -161,9 +161,16 @@ fn advise_lower_maxmemory(context: &Context, workload: &Workload, server: &Conta
         };
         return AdviceOption::from_decision_text(advice).into();
     }
-    let value = DirectiveValue::from(lower).derived(limit, context.derivation.name());
+    // `override` takes no more from the owner than the ratio demands.
+    let by_ratio = Derivation { method: DeriveMethod::Ratio, ..context.derivation };
+    let allowed = server.memory.limit_bytes().and_then(|limit| by_ratio.maxmemory(limit));
+    let overriding = allowed.filter(|allowed| context.derivation.override_ && *allowed < maxmemory);
+    let value = match overriding {
+        Some(allowed) => DirectiveValue::from(size::format_redis_size(allowed)).derived(limit, by_ratio.name()),
+        None => DirectiveValue::from(lower).derived(limit, context.derivation.name()),
+    };
     let mut suggestion = Fix::for_setting_directive(context, server, size::MAXMEMORY, value, Vec::new());
-    if !context.derivation.override_ {
+    if overriding.is_none() {
         suggestion = suggestion.at_most_unsafe();
     }
     suggestion.with_advice_options(vec![

@@ -219,17 +219,7 @@ fn suggest_derived_maxmemory(scene: &Scene, server: &Container) -> Fix {
         };
         return advise_fixing_memory_limit_first(workload, server, &example).into();
     };
-    // A replica's sync needs a fork. The webhook sees no other workloads, so it takes a name such as `cart-master` as
-    // evidence of replicas.
-    let bytes = if context.derivation.is_resilient() && scene.has_role_or_shard_in_name() {
-        context
-            .derivation
-            .maxmemory(limit)
-            .map(|bytes| context.raise_derived_maxmemory_to_owned_value(&server.name, limit, bytes))
-    } else {
-        context.maxmemory_for(workload, server, limit)
-    };
-    let Some(bytes) = bytes else {
+    let Some(bytes) = context.maxmemory_for(workload, server, limit) else {
         let explanation = format!(": {text} leaves no room for a data set, {}", context.derivation.example());
         return Decision::ChangeLimit { verb: "raise", explanation }.into();
     };

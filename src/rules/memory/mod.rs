@@ -20,7 +20,6 @@ pub(crate) mod memory_request_missing;
 mod replica_buffer_not_sized;
 pub(crate) mod replica_smaller_than_master;
 mod subscriber_buffer_not_sized;
-mod total_buffer_not_sized;
 
 use super::define::registry::Entry;
 
@@ -44,7 +43,6 @@ pub(crate) const RULES: &[Entry] = &[
     Entry::for_scene_rule::<replica_smaller_than_master::ReplicaSmallerThanMaster>(),
     Entry::for_scene_rule::<replica_buffer_not_sized::ReplicaBufferNotSized>(),
     Entry::for_scene_rule::<subscriber_buffer_not_sized::SubscriberBufferNotSized>(),
-    Entry::for_scene_rule::<total_buffer_not_sized::TotalBufferNotSized>(),
     Entry::for_scene_rule::<cache_never_evicts::CacheNeverEvicts>(),
     Entry::for_scene_rule::<eviction_drops_data::EvictionDropsData>(),
 ];

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::lists::Scene;
-use crate::kubernetes::capacity::count_updated_pods;
-use crate::kubernetes::{array_at, json};
+use crate::kubernetes::array_at;
+use crate::kubernetes::capacity::is_rolling_out;
 use crate::rules::define::door::Door;
 use crate::workload::{Container, Persistence, VolumeSource, Workload};
 
@@ -65,15 +65,7 @@ impl<'a> Scene<'a> {
     /// Returns true while an earlier rollout is unfinished. The object in an update request includes the stored
     /// `status`.
     pub(crate) fn is_rolling_out(&self) -> bool {
-        let count = |field: &str| json::at(self.object(), field).and_then(Value::as_u64).unwrap_or(0);
-        let mut wanted = count("/status/replicas").max(count("/status/desiredNumberScheduled"));
-        if count("/status/observedGeneration") > 0 {
-            // The status does not count a Pod that a quota refuses.
-            let declared = self.context().old.and_then(|old| old.replicas.value());
-            wanted = wanted.max(declared.copied().unwrap_or(0));
-        }
-        let ready = count("/status/readyReplicas").max(count("/status/numberReady"));
-        ready.min(count_updated_pods(self.object())) < wanted
+        is_rolling_out(self.object(), self.context().old.and_then(|old| old.replicas.value()).copied())
     }
 
     /// Returns true if the server's files are on the same inline volume, such as NFS, before and after the update.

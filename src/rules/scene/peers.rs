@@ -10,7 +10,10 @@ use serde_json::Value;
 use super::hosts::{pod_labels_of, pod_template_of};
 use super::lists::Scene;
 use super::replication::StartupRole;
-use crate::kubernetes::{ObjectRef, array_at, find_controller_owner, is_being_deleted, json, text_at};
+use crate::kubernetes::{
+    ObjectRef, array_at, find_controller_owner, is_being_deleted, json, looks_like_shard_index, strip_role_suffix,
+    text_at,
+};
 use crate::redis::has_placeholder;
 use crate::rules::define::door::Door;
 use crate::workload::{Role, Topology, Workload, split_repository_and_tag};
@@ -24,9 +27,6 @@ pub(crate) const THOROUGH_SEARCH_LIMIT: usize = 256;
 /// The maximum number of workloads that one search parses into models.
 const MAX_MODELS_PER_SEARCH: usize = 16;
 
-/// The words that distinguish the workloads of one Redis installation by name, as in `cart-master` and `cart-replica`.
-const ROLE_WORDS: [&str; 11] =
-    ["master", "primary", "leader", "main", "replica", "slave", "follower", "read", "sentinel", "shard", "node"];
 /// The keywords that indicate a replica. A replica's manifest or configuration contains at least one.
 const REPLICA_KEYWORDS: [&str; 5] = ["replicaof", "slaveof", "REPLICAOF", "SLAVEOF", "_REPLICATION_MODE"];
 /// The keywords that indicate a Redis Cluster node in a manifest or configuration.
@@ -60,8 +60,7 @@ impl<'a> Scene<'a> {
 
     /// Returns true if the workload's name suggests that it is one of several: `cart-master`, `cart-shard1`, `cart-2`.
     pub(crate) fn has_role_or_shard_in_name(&self) -> bool {
-        let name = &self.workload().object.name;
-        strip_role_suffix(name) != name || name.rsplit_once('-').is_some_and(|(_, last)| looks_like_shard_index(last))
+        self.workload().is_named_like_part
     }
 
     /// Returns true if the namespace has a Sentinel-only workload whose master's host is unknown.
@@ -405,23 +404,6 @@ fn name_of(object: &Value) -> &str {
     text_at(object, "/metadata/name")
 }
 
-/// Returns the part of a name before its first role word: `cart` for `cart-replicas` and for `cart-shard2-a`.
-fn strip_role_suffix(name: &str) -> &str {
-    for (dash, _) in name.match_indices('-') {
-        let (before, rest) = name.split_at(dash);
-        let word = rest.split('-').nth(1).unwrap_or_default().trim_end_matches(|letter: char| letter.is_ascii_digit());
-        if ROLE_WORDS.contains(&word.strip_suffix('s').unwrap_or(word)) {
-            return before;
-        }
-    }
-    name
-}
-
-/// Returns true if the last segment of a name looks like a shard index: `2`, `s2`, `b`.
-fn looks_like_shard_index(name_segment: &str) -> bool {
-    name_segment.len() == 1 || name_segment.ends_with(|letter: char| letter.is_ascii_digit())
-}
-
 fn name_segment_ends_at(name: &str, offset: usize) -> bool {
     name.as_bytes().get(offset).is_none_or(|next| *next == b'-')
 }
@@ -439,18 +421,5 @@ fn collect_config_map_names<'v>(tree: &'v Value, names: &mut Vec<&'v str>) {
             }
         }
         _ => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::strip_role_suffix;
-
-    #[test]
-    fn strips_the_role_suffix_from_a_name() {
-        for name in ["cart-db", "cart-db-master", "cart-db-replicas", "cart-db-shard2-a", "cart-db-sentinel"] {
-            assert_eq!(strip_role_suffix(name), "cart-db");
-        }
-        assert_eq!(strip_role_suffix("master-cart"), "master-cart");
     }
 }

@@ -201,7 +201,9 @@ fn diagnose_missing_password(scene: &Scene, server: &Container, variant: StartVa
     if let Some(kind) = scene.custom_resource_kind() {
         let fix = match kind {
             "RedisFailover" => "name a Secret with the key `password` in spec.auth.secretPath",
-            "ValkeyCluster" => "add the user default to spec.users, with a passwordSecret or with `enabled: false`",
+            "ValkeyCluster" => {
+                "give the user default a password from a Secret, in spec.acl.users (before valkey-operator v0.9.0, in spec.users)"
+            }
             _ if server.image.contains("opstree") => "name a Secret and its key in spec.kubernetesConfig.redisSecret",
             _ => "give the operator's resource a password from a Secret",
         };

@@ -70,8 +70,11 @@ impl EffectiveDirectives {
 
     /// Returns true if the start script passes the directive on the server's command line.
     pub(crate) fn is_set_on_script_command_line(&self, directive: &str) -> bool {
-        self.is_scripted
-            && self.path_configs.iter().any(|path_config| is_directive_set_on_command_line(path_config, directive))
+        self.is_scripted && self.is_set_on_command_line(directive)
+    }
+
+    pub(super) fn is_set_on_command_line(&self, directive: &str) -> bool {
+        self.path_configs.iter().any(|path_config| is_directive_set_on_command_line(path_config, directive))
     }
 
     /// Returns the missing input that makes a directive unknown; `None` if the directive can be read.

@@ -9,7 +9,7 @@ use super::delivery_kinds::Delivery;
 use super::fact::{Fact, Setting};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
-use crate::redis::{Bytes, RefusalKind};
+use crate::redis::{Bytes, DefaultSavePoints, RefusalKind};
 
 mod assumed;
 mod command;
@@ -161,6 +161,33 @@ impl Config {
                 let word = path.loaded.last("maxmemory").and_then(|line| line.words.first());
                 word.is_some_and(|word| Bytes::parse(word.unredacted_bytes()) != Ok(Bytes(0)))
             })
+    }
+
+    /// Returns true if the server would stop saving if it got an argument, unless its save points come with that.
+    pub(crate) fn needs_save_points_with_first_argument(&self) -> bool {
+        self.has_default_save_points_in(&[DefaultSavePoints::DroppedByAnyArgument])
+    }
+
+    /// Returns true if the server's arguments may have turned its snapshots off, although none of them is `--save`.
+    pub(crate) fn may_have_dropped_save_points(&self) -> bool {
+        self.has_default_save_points_in(&[DefaultSavePoints::MaybeDropped, DefaultSavePoints::Dropped])
+    }
+
+    fn has_default_save_points_in(&self, states: &[DefaultSavePoints]) -> bool {
+        self.directives.path_configs.iter().any(|path| states.contains(&path.loaded.default_save_points))
+            && self.directive("save").is_unset()
+    }
+
+    /// Returns true if a script writes the configuration file only where the volume has none, so that a server which
+    /// has run keeps reading its old one.
+    pub(crate) fn is_written_once(&self) -> bool {
+        let mut assumptions = self.assumed.iter().flat_map(|fact| &fact.assumptions);
+        assumptions.any(|assumption| *assumption == ModelAssumption::FirstStart)
+    }
+
+    /// Returns true if the directive is on the command line, which overrides every file.
+    pub(crate) fn is_set_on_command_line(&self, directive: &str) -> bool {
+        self.directives.is_set_on_command_line(directive)
     }
 
     /// Returns true if the start script passes the directive on the command line, which overrides every file.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::namespace::{Namespace, without_record};
 use crate::support::operators::edited;
-use crate::support::plans::policies_of;
+use crate::support::plans::{child_of, policies_of};
 use crate::support::releases::{Release, documents, own_cases, own_releases, rendered_charts};
 use crate::support::settings::TestSettings;
 
@@ -185,4 +185,37 @@ fn declared_cache_gets_snapshots_disabled_and_is_not_denied() {
     }
     let (stored, _) = namespace_with("bounded", &[]).apply(&with_server("{}"), None);
     assert!(!stored["spec"].to_string().contains("--save"), "{stored}");
+}
+
+fn read_arguments(pod_spec: &Value) -> String {
+    pod_spec["containers"][0]["args"].to_string().replace("\",\"", " ")
+}
+
+#[test]
+fn a_pod_of_a_master_gets_the_maxmemory_that_its_template_would_get() {
+    for (name, wanted) in [("pages-master", "--maxmemory 470mb"), ("pages", "--maxmemory 617mb")] {
+        let create = |limit: &str| {
+            let set = with_server(&format!("{{args: [--save, ''], resources: {{limits: {{memory: {limit}}}}}}}"));
+            namespace_with("bounded", &[]).apply(&edited(&set, &format!("metadata: {{name: {name}}}")), None).0
+        };
+        assert!(read_arguments(&create("1000Mi")["spec"]["template"]["spec"]).contains(wanted), "{name}");
+
+        let stored = create("1Gi");
+        let mut pod = child_of(&stored);
+        pod["metadata"]["ownerReferences"][0]["name"] = name.into();
+        pod["spec"]["containers"][0]["resources"] = json!({"limits": {"memory": "1000Mi"}});
+        let (pod, _) = namespace_with("bounded", &[Value::clone(&stored)]).apply(&pod, None);
+        let arguments = read_arguments(&pod["spec"]);
+        assert!(arguments.contains(wanted), "{name}: {arguments}");
+    }
+}
+
+#[test]
+fn override_lowers_a_maxmemory_to_the_ratio() {
+    let rule = json!({"maxmemory-above-ratio": {"action": "mutate"}});
+    let policies = policies_of(&json!({"extends": "bounded", "maxmemory": {"override": true}, "rules": rule}));
+    let mut namespace = Namespace { policies, ..namespace_with("bounded", &[]) };
+    let (stored, _) = namespace.apply(&with_server("args: [--maxmemory, 900mb]"), None);
+    let arguments = read_arguments(&stored["spec"]["template"]["spec"]);
+    assert!(arguments.contains("--maxmemory 768mb") && !arguments.contains("481mb"), "{arguments}");
 }

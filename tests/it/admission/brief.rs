@@ -100,7 +100,7 @@ fn standalone_server_warnings_list_changes_and_costs_without_replica_advice() {
         warnings[0].starts_with("Plimsoll changed pages: memory limit 1Gi (memory-limit-missing), maxmemory 632mb "),
         "{warnings:#?}"
     );
-    let rest = "maxmemory-clients 380mb (total-buffer-not-sized), readinessProbe timeout 5s (probe-timeout-short)";
+    let rest = "readinessProbe timeout 5s (probe-timeout-short)";
     let (changes, costs) = warnings[1].split_once("; cost: ").unwrap();
     assert_eq!(changes, format!("Plimsoll changed pages: {rest}"));
     assert!(costs.contains("evicts any key") && !warnings[2].contains("cost"), "{warnings:#?}");

@@ -55,6 +55,5 @@ mod sentinels;
 mod server;
 mod services;
 mod startup_probe;
-mod total_buffer;
 mod verdicts;
 mod wrong_values;

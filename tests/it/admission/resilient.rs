@@ -36,11 +36,6 @@ fn namespace(profile: &str, spec: &str) -> Namespace {
     namespace
 }
 
-/// Returns a namespace that writes all directives that `fix` writes under `resilient`.
-fn namespace_like_fix() -> Namespace {
-    Namespace::with_only("resilient", &[&RULES[..], &["total-buffer-not-sized"]].concat())
-}
-
 fn set(limit: &str) -> StatefulSet {
     statefulset("cache").namespace("shop").limit(limit)
 }
@@ -98,7 +93,7 @@ fn real_servers_apply_the_maxmemory_and_buffers_from_fix_and_webhook() {
     {
         // Every server starts with the values for the oldest.
         let manifest = with_claim(set(limit)).image("redis:6.2.14").build();
-        let (stored, _) = namespace_like_fix().apply(&manifest, None);
+        let (stored, _) = Namespace::with_only("resilient", &RULES).apply(&manifest, None);
         let fixed = fix(&serde_saphyr::to_string(&manifest).unwrap(), &["--profile", "resilient"]);
         assert_eq!(args(&fixed[0]), args(&stored));
         for (name, program) in &servers {
@@ -348,7 +343,7 @@ fn adopted_server_gets_options_in_the_same_order_as_fix() {
     let adopted = "{metadata: {annotations: {plimsoll.dev/adopt: 'true'}}}";
     for manifest in [set("256Mi"), set("128Mi").command(&["sh", "-c", "exec redis-server --hz 10"])] {
         let running = Arc::new(edited(&with_claim(manifest).build(), adopted));
-        let (stored, _) = namespace_like_fix().apply(&restarted(&running), Some(&running));
+        let (stored, _) = Namespace::with_only("resilient", &RULES).apply(&restarted(&running), Some(&running));
         let fixed = fix(&running.to_string(), &["--profile", "resilient"]).remove(0);
         assert!(fixed.to_string().contains("pubsub") && fixed.to_string().contains("replica"));
         for field in ["command", "args"] {

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Compared, change, compare, edited, released};
+use super::{Compared, RELEASE, change, compare, compare_files, edited, has_tools, released};
 use crate::support::repository::Repository;
 
 /// A queue that keeps no files.
@@ -65,6 +65,47 @@ fn each_risk_fails_until_the_advised_annotation_accepts_it() {
         }
     }
     compare(JOBS, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").fails_for("medium", "when it stops");
+}
+
+#[test]
+fn an_accepted_harm_accepts_no_later_one() {
+    let accepted = annotate(JOBS, &format!("plimsoll.dev/ignore: {RESTART}"));
+    let later = change(&accepted, &[UPGRADE]);
+    later.fails_for("high data-left-behind", "accepted an earlier change");
+    let renewed = annotate(&edited(&accepted, &[UPGRADE]), "plimsoll.dev/ignore-reason: drained again");
+    assert!(!compare(&accepted, &renewed).has(RESTART));
+    assert!(!compare(&accepted, "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").has(RESTART));
+}
+
+#[test]
+fn fix_accepts_each_of_its_own_changes_and_no_other() {
+    let repository = Repository::new(&[("redis.yaml", JOBS)]);
+    let read = || std::fs::read_to_string(repository.root().join("redis.yaml")).unwrap();
+    for memory in ["1Gi", "2Gi", "4Gi"] {
+        let before = read();
+        repository.plimsoll(&format!("fix . --workload web/jobs --memory {memory}"));
+        assert!(read().contains(memory) && !compare(&before, &read()).has(RESTART), "{}", read());
+        assert!(change(&read(), &[UPGRADE]).has(RESTART));
+    }
+}
+
+#[test]
+fn the_annotation_of_a_release_accepts_no_later_harm() {
+    if !has_tools("the_annotation_of_a_release_accepts_no_later_harm") {
+        return;
+    }
+    let [first, second] = ["once", "twice"].map(|reason| {
+        let annotations =
+            format!("annotations: {{plimsoll.dev/ignore: {RESTART}, plimsoll.dev/ignore-reason: {reason}}}");
+        RELEASE.replacen("metadata: {", &format!("metadata: {{{annotations}, "), 1)
+    });
+    assert_ne!(first, RELEASE);
+    let upgraded = edited(JOBS, &[UPGRADE]);
+    let [(release, _), chart, template] = released(JOBS);
+    for (now, fails) in [(&first, true), (&second, false)] {
+        let compared = compare_files(&[chart, template, (release, &first)], &[(template.0, &upgraded), (release, now)]);
+        assert_eq!(compared.has(RESTART), fails, "{compared:#?}");
+    }
 }
 
 #[test]

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::released::{
     RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11,
-    RELEASED_RULESETS, file_of, read, read_json,
+    RELEASE_0_12, RELEASED_RULESETS, file_of, read, read_json,
 };
 use crate::support::chart::{CHART, helms};
 use crate::support::command::plimsoll;
@@ -142,6 +142,8 @@ fn the_templates_render_with_the_released_defaults() {
     let chart = folder.path().join("chart");
     run(Command::new("cp").args(["-RL", CHART]).arg(&chart), "").done();
     for helm in helms("the_templates_render_with_the_released_defaults") {
+        fs::write(chart.join("values.yaml"), read(file_of(RELEASE_0_12, "chart/values.yaml"))).unwrap();
+        assert!(render(helm, chart.to_str().unwrap(), &json!({})).unwrap().contains("kind: Deployment"), "{helm}");
         for installed in
             [RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11]
         {

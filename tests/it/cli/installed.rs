@@ -125,7 +125,7 @@ fn the_forecast_starts_from_the_installed_settings() {
     assert_eq!(report["sideEffects"][0]["drifts"], true);
     assert_eq!(
         report["sideEffects"][0]["lost"],
-        json!(["client-output-buffer-limit pubsub", "client-output-buffer-limit replica", "maxmemory-clients"])
+        json!(["client-output-buffer-limit pubsub", "client-output-buffer-limit replica"])
     );
     assert_eq!(with_policy(UNRELATED).json()["sideEffects"], Value::Null, "this policy inherits everything");
 }

@@ -18,8 +18,8 @@ use crate::support::settings::{NEWEST_RULESET, TestSettings};
 /// Inputs on which the released rulesets differed.
 const CASES: &str = "tests/fixtures/rule-cases";
 
-/// The only rule that a released pin lacks.
-const NEW_RULE: &str = "total-buffer-not-sized";
+/// The only rule that a pin of 0.11 lacks.
+const NEW_RULE: &str = "service-selects-other-pods";
 
 fn list_pins() -> impl Iterator<Item = &'static str> {
     RELEASED_RULESETS.into_iter().chain([NEWEST_RULESET, "latest", ""])
@@ -67,41 +67,40 @@ fn admit_cases(options: &[&str]) -> Vec<(Value, Option<String>, Vec<String>)> {
 }
 
 #[test]
-fn the_webhook_denies_alike_under_each_pin_and_patches_only_by_its_rules() {
+fn the_webhook_denies_and_patches_alike_under_each_pin() {
     for profile in ["--profile=baseline", "--profile=bounded"] {
         let unpinned = admit_cases(&[profile]);
         assert!(unpinned.iter().any(|(_, denial, _)| denial.is_some()));
         assert!(unpinned.iter().any(|(stored, ..)| stored.to_string().contains("plimsoll.dev/applied")));
-        let released = admit_cases(&[profile, "--ruleset=0.11"]);
-        for (released, unpinned) in released.iter().zip(&unpinned) {
-            if unpinned.0.to_string().contains("/maxmemory-clients") {
-                assert_eq!(released.1, unpinned.1);
-                assert!(!released.0.to_string().contains("maxmemory-clients"), "{}", released.0);
-            } else {
-                assert_eq!((&released.0, &released.1), (&unpinned.0, &unpinned.1), "{profile}");
-            }
-        }
         for pin in list_pins() {
-            let expected = if RELEASED_RULESETS.contains(&pin) { &released } else { &unpinned };
-            for (pinned, expected) in admit_cases(&[profile, &format!("--ruleset={pin}")]).iter().zip(expected) {
-                assert_eq!(pinned, expected, "{profile} under `{pin}`");
+            for (pinned, unpinned) in admit_cases(&[profile, &format!("--ruleset={pin}")]).iter().zip(&unpinned) {
+                assert_eq!(pinned, unpinned, "{profile} under `{pin}`");
             }
         }
     }
 }
 
+/// Returns a server whose Service also selects the Pods of an application.
+fn with_wide_service() -> String {
+    let web = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web, namespace: shop}, spec: {template: \
+               {metadata: {labels: {app: cache}}, spec: {containers: [{name: web, image: 'nginx:1.27'}]}}}}";
+    let service = "{apiVersion: v1, kind: Service, metadata: {name: all, namespace: shop}, \
+                   spec: {selector: {app: cache}, ports: [{port: 6379}]}}";
+    format!("{}---\n{web}\n---\n{service}\n", REDIS.replace("{name: cache}\n", "{name: cache, namespace: shop}\n"))
+}
+
 /// Returns a repository in which only the new rule finds something, with this pin in plimsoll.toml.
 fn pinned_repository(pin: &str) -> Repository {
     Repository::new(&[
-        ("redis.yaml", &REDIS.replace("192mb", "152mb")),
+        ("redis.yaml", &with_wide_service()),
         ("policy.yaml", &only("bounded", &[NEW_RULE], "")),
         ("plimsoll.toml", &format!("ruleset = '{pin}'\n")),
     ])
 }
 
 #[test]
-fn a_newer_rule_warns_but_fails_no_run_and_gets_no_fix() {
-    for (pin, action, is_held) in [("0.11", "warn", true), (NEWEST_RULESET, "mutate", false)] {
+fn a_newer_rule_warns_but_fails_no_run() {
+    for (pin, action, is_held) in [("0.11", "warn", true), (NEWEST_RULESET, "warn", false)] {
         let repository = pinned_repository(pin);
         for gate in ["--threshold info", "--fail-on warn"] {
             let checked = repository.check(&format!("redis.yaml --policy policy.yaml {gate} -o json"));
@@ -109,8 +108,6 @@ fn a_newer_rule_warns_but_fails_no_run_and_gets_no_fix() {
             assert_eq!([&finding["rule"], &finding["action"]], [NEW_RULE, action]);
             assert_eq!((checked.code == 0, finding["advisory"] == true), (is_held, is_held), "{pin} {gate}");
         }
-        let diff = repository.plimsoll("fix redis.yaml --policy policy.yaml --new --diff").out;
-        assert_eq!(diff.contains("--maxmemory-clients"), !is_held, "{diff}");
     }
 }
 
@@ -119,13 +116,10 @@ fn a_newer_rule_fails_no_policy_test_that_was_written_before_it() {
     for (written_for, code) in [("ruleset: '0.11'\n", 0), ("", 1)] {
         let repository = Repository::new(&[
             ("own/policy.yaml", &only("bounded", &[NEW_RULE], "")),
-            (
-                "own/cases/a/redis.yaml",
-                &REDIS.replace("192mb", "152mb").replace("{name: cache}\n", "{name: cache, namespace: shop}\n"),
-            ),
+            ("own/cases/a/redis.yaml", &with_wide_service()),
             (
                 "own/cases/a/expect.yaml",
-                &format!("{written_for}workloads: [{{kind: Deployment, namespace: shop, name: cache, patched: []}}]"),
+                &format!("{written_for}workloads: [{{kind: Deployment, namespace: shop, name: cache, warned: []}}]"),
             ),
         ]);
         let tested = repository.plimsoll("policy test own");

@@ -102,7 +102,7 @@ fn recommended_sizes_pass_check_without_sizing_findings() {
 fn a_whole_manifest_has_every_value_that_follows_its_limit() {
     let manifest = size("--data 40mb --purpose cache -o deploy").out;
     let args = documents(&manifest)[0]["spec"]["template"]["spec"]["containers"][0]["args"].to_string();
-    assert!(args.contains(r#""--maxmemory-clients","188mb""#), "{args}");
+    assert!(args.contains(r#""--maxmemory","#) && !args.contains("maxmemory-clients"), "{args}");
     let findings = piped(&["check", "-", "-o", "json"], manifest).json()["findings"].to_string();
     assert!(!findings.contains("buffer-not-sized"), "{findings}");
 }

@@ -152,7 +152,7 @@ fn a_long_regex_on_sentinel_replies_weakens_no_proof() {
     let above = asking_for_master("", &["--maxmemory", "4gb"]).finding("maxmemory-above-ratio");
     assert!(!above["message"].as_str().unwrap().contains("assuming"), "{above}");
     let fixed = fix_stream(&[], asking_for_master("maxmemory 0\n", &[]).text());
-    let has_option = fixed.out.replace("--maxmemory-clients", "").contains("--maxmemory");
+    let has_option = fixed.out.contains("--maxmemory");
     assert!(fixed.out.contains("maxmemory 238mb") && !has_option, "{}{}", fixed.out, fixed.err);
 }
 

@@ -353,12 +353,7 @@ fn a_request_that_adoption_would_raise_is_adoptable() {
     stored["metadata"]["uid"] = json!("a1");
     let report = audit(&[stored.clone()], &["-o", "json"]).json();
     stored["metadata"]["annotations"] = json!({"plimsoll.dev/adopt": "true"});
-    let patched = json!([
-        "maxmemory-missing",
-        "memory-request-below-limit",
-        "replica-buffer-not-sized",
-        "total-buffer-not-sized"
-    ]);
+    let patched = json!(["maxmemory-missing", "memory-request-below-limit", "replica-buffer-not-sized"]);
     assert_eq!([&report["adoptable"][0]["rules"], &report["rollouts"][0]["patched"]], [&patched, &json!([])]);
     assert_eq!(audit(&[stored], &["-o", "json"]).json()["rollouts"][0]["patched"], patched);
 }

@@ -236,7 +236,7 @@ fn resilient_profile_writes_maxmemory_and_all_buffer_limits_to_a_release() {
     let values = "  values:\n    master:\n      resources: {requests: {memory: 256Mi}, limits: {memory: 256Mi}}\n      \
                   configuration: |\n        hz 10\n«¦        maxmemory 116mb\n        \
                   client-output-buffer-limit pubsub 25mb 6400kb 60\n        \
-                  client-output-buffer-limit replica 64mb 0 0\n        maxmemory-clients 92mb\n»";
+                  client-output-buffer-limit replica 64mb 0 0\n»";
     let file = release("redis", values);
     let files = [&[("redis.yaml", file.as_str())][..], &STORE[..]].concat();
     super::fixes_marked("fix::a_release_gets_all_values", ". --charts store --new --profile resilient", &files);

@@ -217,7 +217,7 @@ fn no_argument_is_appended_after_a_shell_script_that_ignores_it() {
             let added = script.as_str().unwrap().strip_prefix(SCRIPT).unwrap();
             assert!(
                 added.is_empty()
-                    || [" --maxmemory ", " --client-output-buffer-limit ", " --maxmemory-clients "]
+                    || [" --maxmemory ", " --client-output-buffer-limit "]
                         .iter()
                         .any(|option| added.starts_with(option)),
                 "{name}: {added}"

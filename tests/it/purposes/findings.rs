@@ -151,9 +151,8 @@ fn sizes_for_a_purpose_need_no_fix_under_their_profile() {
             let mut workload = documents(&run(&command, &[]).out).remove(0);
             workload["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:7.4");
             assert_eq!(arguments(&workload).contains("allkeys-lru --appendonly no"), purpose == "cache");
-            // `size` knows no image, and Redis 6 would not start with this last option.
             let after = fixed(&format!("--unsafe --profile {profile}"), &workload);
-            assert_eq!(after.split(" --maxmemory-clients ").next().unwrap(), arguments(&workload));
+            assert_eq!(after, arguments(&workload));
             let rules = check(profile, &[workload])["summary"]["byRule"].to_string();
             assert!(
                 !["memory", "queue", "evict", "burst"].iter().any(|word| rules.contains(word)),

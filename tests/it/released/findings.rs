@@ -64,7 +64,7 @@ fn assert_contains(shown: &Value, saved: &Value, at: &str) {
 
 #[test]
 fn saved_findings_of_different_releases_are_compared() {
-    let [old, new, v0_2, v0_3, v0_4, v0_5, v0_6, v0_7, v0_8, v0_9, v0_11] =
+    let [old, new, v0_2, v0_3, v0_4, v0_5, v0_6, v0_7, v0_8, v0_9, v0_11, v0_12] =
         RELEASES.map(|release| file_of(release, "findings.json"));
     let counts = |one: &str, other: &str| {
         let summary = plimsoll(&["report", "diff", one, other, "-o", "json"]).json()["summary"].take();
@@ -85,6 +85,7 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&v0_7, &v0_8), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_8, &v0_9), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_9, &v0_11), [0, 0, 0, 12]);
+    assert_eq!(counts(&v0_11, &v0_12), [0, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");

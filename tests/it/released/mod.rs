@@ -5,6 +5,7 @@ mod answers;
 mod exceptions;
 mod findings;
 mod namespaces;
+mod outdated;
 mod post_renderer;
 mod rollouts;
 mod settings;
@@ -18,9 +19,9 @@ use serde_json::Value;
 use crate::support::command::root;
 
 /// The released commits, the oldest first.
-const RELEASES: [&str; 11] = [
+const RELEASES: [&str; 12] = [
     "df15a4f", "6d993d8", "544fe8d", "8f4318ca", "a863d077", "e6522db8", "2bb10f8e", "d6e44581", "bda2814d",
-    "3ecb2c1c", "e23409b2",
+    "3ecb2c1c", "e23409b2", "6afc40d5",
 ];
 
 /// The release 0.2.0: the first with a chart, a managed certificate, `plimsoll.toml` and baselines.
@@ -50,8 +51,12 @@ pub(crate) const RELEASE_0_9: &str = RELEASES[9];
 /// The release 0.11.0: the first with start values.
 pub(crate) const RELEASE_0_11: &str = RELEASES[10];
 
+/// The release 0.12.0: the first that records a bounded server's peak, and the only one that wrote `maxmemory-clients`.
+pub(crate) const RELEASE_0_12: &str = RELEASES[11];
+
 /// The rulesets that the releases accepted as a pin. A user may have stored any of them.
-pub(crate) const RELEASED_RULESETS: [&str; 9] = ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11"];
+pub(crate) const RELEASED_RULESETS: [&str; 10] =
+    ["0.1", "0.2", "0.3", "0.4", "0.6", "0.7", "0.8", "0.9", "0.11", "0.12"];
 
 /// Returns the path of a release's file, from the folder of the project.
 pub(crate) fn file_of(release: &str, name: &str) -> String {

@@ -15,7 +15,7 @@ use crate::support::settings::TestSettings;
 fn a_stored_plan_gives_a_pod_the_same_values() {
     let mut planned = own_objects();
     planned.retain(|stored| plan_of(&stored.object).is_some());
-    assert_eq!(planned.len(), 9);
+    assert_eq!(planned.len(), 11);
     for stored in planned {
         let mut namespace = Namespace::new(TestSettings::profile("baseline"));
         for neighbour in stored.read_manifests().neighbours {

@@ -11,7 +11,8 @@ use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
 use super::{
-    RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11, RELEASES, file_of, files_in, read, read_json,
+    RELEASE_0_3, RELEASE_0_5, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11, RELEASE_0_12, RELEASES, file_of, files_in, read,
+    read_json,
 };
 use crate::support::command::{fix_stream, piped, root};
 use crate::support::left_out::left_out;
@@ -84,7 +85,7 @@ pub(crate) fn own_objects() -> Vec<Stored> {
             all.push(Stored::read(release, &path));
         }
     }
-    assert_eq!(all.len(), 151);
+    assert_eq!(all.len(), 164);
     all
 }
 
@@ -103,7 +104,7 @@ fn shared_objects(test: &str) -> Option<Vec<Stored>> {
             }
         }
     }
-    for release in [RELEASE_0_8, RELEASE_0_9, RELEASE_0_11] {
+    for release in [RELEASE_0_8, RELEASE_0_9, RELEASE_0_11, RELEASE_0_12] {
         for settings in ["bounded-workload", "bounded-pods"] {
             for path in files_in(&format!("{SHARED}/released/{release}/{settings}/stored")) {
                 all.push(Stored::read(release, &path));

@@ -7,7 +7,7 @@ use plimsoll::policy::Policies;
 use serde_json::{Value, json};
 
 /// The ruleset that `latest` names, and that `fix -` demands.
-pub(crate) const NEWEST_RULESET: &str = "0.12";
+pub(crate) const NEWEST_RULESET: &str = "0.13";
 
 /// The shipped profiles.
 pub(crate) const PROFILES: [&str; 5] = plimsoll::policy::PROFILE_NAMES;

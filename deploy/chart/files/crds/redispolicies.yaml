@@ -221,12 +221,12 @@ spec:
                     - raise
                     - atRollout
               ruleset:
-                description: "The version, such as 0.12, to which the rules are pinned: a newer rule only warns. Unset: the installation's."
+                description: "The version, such as 0.13, to which the rules are pinned: a newer rule only warns. Unset: the installation's."
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
                 - rule: self.matches('^([0-9]{1,4}[.][0-9]{1,4}|latest)?$')
-                  message: write a number, such as 0.12, or latest
+                  message: write a number, such as 0.13, or latest
               purpose:
                 description: "The purpose of the servers. A workload's annotation `plimsoll.dev/purpose` can only make it stricter. cache: It evicts keys when it is full, and may be empty after a restart. store: It holds sessions, locks or data. It refuses writes when it is full, and drops nothing. queue: It holds jobs. It refuses writes when it is full, and keeps its jobs through a restart."
                 type: string
@@ -330,9 +330,6 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   subscriber-buffer-not-sized:
                     description: A subscriber's output buffer is not sized to a small memory limit
-                    x-kubernetes-preserve-unknown-fields: true
-                  total-buffer-not-sized:
-                    description: The total of the clients' buffers is not sized to the memory limit
                     x-kubernetes-preserve-unknown-fields: true
                   cache-never-evicts:
                     description: A cache has no eviction policy
@@ -696,6 +693,9 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   deployment-splits-data:
                     description: Another name for servers-split-data
+                    x-kubernetes-preserve-unknown-fields: true
+                  total-buffer-not-sized:
+                    description: A deleted rule, which has no effect
                     x-kubernetes-preserve-unknown-fields: true
                 x-kubernetes-preserve-unknown-fields: true
               customRules:

@@ -64,7 +64,7 @@ fn all_diagnostics_are_reported_in_one_pass() {
             "mine.yaml:7: spec.match.namespaces[0]: `team-*` is not a valid name of a namespace; for a pattern, use labels and namespaceSelector",
             "mine.yaml:8: spec.match.flavours[0]: `bitnamy` is not allowed; did you mean `bitnami`? (one of dragonfly, bitnami, bitnami-cluster, official, script, plain)",
             "mine.yaml:9: spec.maxmemory.derive: `headrom` is not allowed; did you mean `headroom`? (one of ratio, headroom, resilient)",
-            "mine.yaml:10: spec.ruleset: write a number, such as 0.12, or `latest`",
+            "mine.yaml:10: spec.ruleset: write a number, such as 0.13, or `latest`",
             "mine.yaml:11: spec.exemptUsers[0]: `*` would exempt everybody; use mode: observe for that",
             "mine.yaml:13: spec.rules.probe-delay-short.otherwise: `mutate` is not allowed; write one of deny, warn, audit, off",
             "mine.yaml:15: spec.rules.memory-limit-missing.severities.hi: there is no severity `hi`; write one of info, low, medium, high",

@@ -110,10 +110,10 @@ fn some_rules_depend_on_the_derivation_or_on_a_cache_unless_the_policy_names_the
 
 #[test]
 fn a_rule_that_is_newer_than_the_pin_at_most_warns() {
-    const NEW: &str = "total-buffer-not-sized";
+    const NEW: &str = "service-selects-other-pods";
     for (pin, written, wanted) in [
-        ("0.12", "{action: mutate, otherwise: deny}", (Action::Mutate, Action::Deny)),
-        ("0.11", "{action: mutate, otherwise: deny}", (Action::Warn, Action::Warn)),
+        ("0.12", "deny", (Action::Deny, Action::Deny)),
+        ("0.11", "deny", (Action::Warn, Action::Warn)),
         ("0.2", "{action: warn, severities: {info: deny}}", (Action::Warn, Action::Warn)),
         ("0.11", "audit", (Action::Audit, Action::Audit)),
         ("0.11", "off", (Action::Off, Action::Off)),

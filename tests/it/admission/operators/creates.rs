@@ -225,3 +225,18 @@ fn malformed_spec_is_reviewed_without_overwriting_scalar_fields() {
         }
     }
 }
+
+#[test]
+fn the_default_user_of_a_newer_valkey_cluster_is_off_unless_it_is_declared() {
+    for (spec, is_open) in [
+        ("{replicas: 1}", true),
+        ("{replicasPerShard: 1}", false),
+        ("{acl: {users: [{name: default, password: {type: Any}}]}}", true),
+        ("{acl: {users: [{name: default, state: Disabled, password: {type: Any}}]}}", false),
+    ] {
+        let cluster =
+            format!("{{apiVersion: valkey.io/v1alpha1, kind: ValkeyCluster, metadata: {{name: grid}}, spec: {spec}}}");
+        let findings = crate::support::command::piped(&["check", "-", "-o", "json"], cluster).out;
+        assert_eq!(findings.contains("\"auth-missing\""), is_open, "{spec}");
+    }
+}

@@ -126,7 +126,6 @@ fn an_opstree_pod_starts_with_the_derived_maxmemory_and_the_resources_policy() {
     let lines = pod.start_lines();
     assert_eq!(lines[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
     assert!(lines.iter().any(|line| line.starts_with("client-output-buffer-limit pubsub 25mb")), "{lines:?}");
-    assert!(lines.contains(&"maxmemory-clients 92mb"), "{lines:?}");
     assert_eq!(pod.object["spec"]["containers"][0]["env"][0]["name"], "EXTERNAL_CONFIG_FILE");
     assert_eq!(pod.args(), "");
 
@@ -185,8 +184,8 @@ fn a_pod_starts_with_the_recorded_values_that_an_old_crd_has_dropped() {
     let applied_again = prune(&shop().admit(&cache, Some(&stored)).stored);
     assert_eq!(first_start_line(&applied_again, "256Mi"), "maxmemory 116mb");
     for (limit, lines) in [
-        ("128Mi", ["maxmemory 55mb", "client-output-buffer-limit replica 32mb 0 0", "maxmemory-clients 44mb"]),
-        ("512Mi", ["maxmemory 238mb", "client-output-buffer-limit replica 128mb 0 0", "maxmemory-clients 188mb"]),
+        ("128Mi", ["maxmemory 55mb", "client-output-buffer-limit replica 32mb 0 0"]),
+        ("512Mi", ["maxmemory 238mb", "client-output-buffer-limit replica 128mb 0 0"]),
     ] {
         let change = format!("spec: {{kubernetesConfig: {{resources: {{limits: {{memory: {limit}}}}}}}}}");
         let resized = edited(&stored, &change);
@@ -198,7 +197,6 @@ fn a_pod_starts_with_the_recorded_values_that_an_old_crd_has_dropped() {
     let older = edited(&stored, &format!("spec: {{kubernetesConfig: {{image: '{image}'}}}}"));
     let pod = NewPod::admit(&shop(), &made_by(&older, "cart", &json!({"name": "cart", "image": image})), &[&older]);
     assert_eq!(pod.start_lines()[..2], ["maxmemory 116mb", "maxmemory-policy allkeys-lru"]);
-    assert!(!pod.start_lines().concat().contains("maxmemory-clients"), "{:?}", pod.start_lines());
 
     // This CRD keeps the list, so the server may have run without the recorded value.
     let own_list = edited(&stored, "spec: {redisConfig: {dynamicConfig: [hz 20]}}");
