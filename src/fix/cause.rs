@@ -12,6 +12,8 @@ use crate::yaml::{Diagnostic, EditError, InvalidBytes};
 pub(super) enum FileRefusal {
     #[error("it changed after it was read; run `plimsoll fix` again")]
     ChangedMeanwhile,
+    #[error("its edit goes with that of {0}")]
+    GoesWith(Arc<str>),
     #[error(transparent)]
     Encoding(InvalidBytes),
     #[error("it is not a regular file; pipe it into `{}`", format_stream_command())]

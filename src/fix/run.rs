@@ -15,7 +15,7 @@ use super::finding_id::FindingId;
 use super::left::{UnfixedFinding, list_first_steps};
 use super::next_run::FollowUpRuns;
 use super::plan::{AppliedFileFix, PlannedFixes};
-use super::replace::replace_file_atomically;
+use super::replace::{group_dependent_files, replace_together};
 use super::sealed::find_reason_not_to_edit_file;
 use super::selection::FixSelection;
 use super::server::AmbiguousServers;
@@ -128,19 +128,28 @@ impl FixRunOutcome {
         losses
     }
 
-    /// Writes the edited files to disk. A file that can't be replaced is reported as an error, and its fixes are
-    /// dropped.
+    /// Writes the edited files to disk. A file that can't be replaced is reported as an error. Its fixes are dropped,
+    /// and so are those of the files that go with it.
     pub(crate) fn write_files(&mut self) {
-        let (results, mut failed) = (map_in_parallel(&self.files, replace_file_atomically), BTreeSet::new());
-        for (file, result) in std::mem::take(&mut self.files).into_iter().zip(results) {
-            match result {
-                Ok(()) => self.files.push(file),
-                Err(cause) => {
-                    self.refused.push(cause.to_diagnostic(&file.name));
-                    failed.insert(file.name);
+        let groups = group_dependent_files(std::mem::take(&mut self.files), &self.applied);
+        let results = map_in_parallel(&groups, |group| {
+            replace_together(group).map_err(|(file, cause)| (Arc::clone(&file.name), cause))
+        });
+        let mut failed = BTreeSet::new();
+        for (group, result) in groups.into_iter().zip(results) {
+            let Err((name, cause)) = result else {
+                self.files.extend(group);
+                continue;
+            };
+            self.refused.push(cause.to_diagnostic(&name));
+            for file in group {
+                if file.name != name {
+                    self.refused.push(FileRefusal::GoesWith(Arc::clone(&name)).to_diagnostic(&file.name));
                 }
+                failed.insert(file.name);
             }
         }
+        self.files.sort_by(|first, second| first.name.cmp(&second.name));
         self.applied.retain(|applied| !failed.contains(&applied.changed_file));
     }
 }
