@@ -10,8 +10,8 @@ use similar::udiff::UnifiedHunkHeader;
 use similar::{Algorithm, ChangeTag, DiffOp, capture_diff, group_diff_ops};
 
 use super::file::{EditedFile, split_concatenated_json_values};
-use crate::kubernetes::{list_differing_fields, to_printable_line};
-use crate::redis::{HIDDEN, Passwords, Redacted, is_template_line_without_literal_secret};
+use crate::kubernetes::to_printable_line;
+use crate::redis::{HIDDEN, Passwords, Redacted, find_password_free_prefix, is_template_line_without_literal_secret};
 use crate::report::{Page, holds_ci_command};
 use crate::yaml::{redact_document, split_documents};
 
@@ -46,15 +46,12 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known:
     let texts = [
         redact(&file.old_text, &old_ranges, &hide),
         redact(&file.new_text, &added.map(DiffOp::new_range).collect::<Vec<_>>(), &hide),
-        redact(&file.old_text, &old_ranges, &|document| hide_passwords_except_in_probes(known, document)),
     ];
-    let [old_shown, new_shown, with_probes] =
-        texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
-    // Probes and comments are redacted if they merely might contain a password, and a CI runner's command is escaped.
-    // Such lines are omitted from the context, so that the diff still applies.
+    let [old_shown, new_shown] = texts.each_ref().map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
+    // A line that would have to be hidden or escaped is omitted from the context, so that the diff still applies.
     let is_suspect = |index: usize| {
-        let Some(line) = old.get(index).filter(|line| with_probes.get(index) == Some(*line)) else { return false };
-        old_shown.get(index) != Some(line) || redact_password_in_comment(line) != *line || holds_ci_command(line)
+        let Some(line) = old.get(index) else { return false };
+        old_shown.get(index) != Some(line) || !is_safe_as_context(&old, index) || holds_ci_command(line)
     };
     // `git apply` drops the first folder of a path.
     let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
@@ -68,10 +65,22 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known:
                 Some(index) => old_shown.get(index),
                 None => change.new_index().and_then(|index| new_shown.get(index)),
             };
-            write_diff_line(page, change.tag(), line.copied().unwrap_or(HIDDEN), known)?;
+            let mut line = line.copied().unwrap_or(HIDDEN).to_owned();
+            // The first line after a change is never omitted.
+            if change.tag() == ChangeTag::Equal && change.old_index().is_some_and(|at| !is_safe_as_context(&old, at)) {
+                line = line.replacen(line.trim(), HIDDEN, 1);
+            }
+            write_diff_line(page, change.tag(), &line, known)?;
         }
     }
     Ok(())
+}
+
+/// A secret can stand under any name and in any comment, so an unchanged line is shown only if each of its words is
+/// known to be none.
+fn is_safe_as_context(lines: &[&str], index: usize) -> bool {
+    let (above, line) = (index.checked_sub(1).map_or("", |above| lines[above]), lines[index].trim_end());
+    !line.contains(['@', '=']) && find_password_free_prefix(above, line, None).rest_marker.is_none()
 }
 
 /// Compares two texts. A line that starts with `::` counts as changed, because a CI runner would obey it as context.
@@ -210,18 +219,6 @@ fn redact_passwords_in_text(text: &str) -> String {
 fn hide_passwords(known: &Passwords, document: &Value) -> Value {
     let mut shown = Redacted::with(known, document).into_value();
     hide_secret_data(&mut shown, false);
-    shown
-}
-
-/// Hides passwords, but keeps the commands of probes and hooks. The result is only used to locate those commands, and
-/// is never printed.
-fn hide_passwords_except_in_probes(known: &Passwords, document: &Value) -> Value {
-    let mut shown = hide_passwords(known, document);
-    for at in list_differing_fields(document, &shown).iter().filter(|at| at.as_str().contains("/exec/command")) {
-        if let Some((slot, written)) = shown.pointer_mut(at.as_str()).zip(at.find(document)) {
-            slot.clone_from(written);
-        }
-    }
     shown
 }
 

@@ -16,6 +16,7 @@ mod installs;
 mod large_steps;
 mod laws;
 mod layouts;
+mod losses;
 mod memory;
 mod namesakes;
 mod one_restart;
