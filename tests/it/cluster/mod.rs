@@ -40,6 +40,7 @@ mod neighbours;
 mod nodes;
 mod observing;
 mod operator_audits;
+mod operator_schemas;
 mod operators;
 mod orphans;
 mod other_hook;
