@@ -343,6 +343,14 @@ def slow_subscriber(run: Run) -> None:
     server.pipeline([command("PUBLISH", "events", b"e" * 2_000)] * 25_000)
 
 
+def read_until_closed(client: socket.socket) -> bytes:
+    replies = bytearray()
+    with contextlib.suppress(ConnectionResetError):
+        while chunk := client.recv(1 << 20):
+            replies += chunk
+    return bytes(replies)
+
+
 def pipelines(run: Run) -> None:
     """Fifty clients of a nearly full server each ask for 200 values of 5 KB, and read only when all have asked."""
     server = run.start()
@@ -352,9 +360,34 @@ def pipelines(run: Run) -> None:
         client.sendall(b"".join(command("GET", key(run.random.randrange(keys))) for _ in range(200)) + command("QUIT"))
         server.call("PING")
     for client in clients:
-        with contextlib.suppress(ConnectionResetError):
-            while client.recv(1 << 20):
-                pass
+        read_until_closed(client)
+
+
+def blocked_workers(run: Run) -> None:
+    """Three times, one transaction brings a job of 1 MB for each worker that waits in BRPOP: 24 workers in 128Mi."""
+    server, job = run.start(), run.random.randbytes(1_000_000)
+    count = 24 * run.limit // (128 * MIB)
+    run.facts["delivered"] = delivered = 0
+    for _ in range(3):
+        workers = [run.client(server) for _ in range(count)]
+        for worker in workers:
+            worker.sendall(command("BRPOP", "jobs", 0) + command("QUIT"))
+        while b"blocked_clients:%d\r" % count not in server.call("INFO", "clients"):
+            time.sleep(0.01)
+        server.exchange(command("MULTI") + command("LPUSH", "jobs", job) * count + command("EXEC"))
+        delivered += sum(job in read_until_closed(worker) for worker in workers)
+        run.facts["delivered"] = delivered
+
+
+def stream_read(run: Run) -> None:
+    """One XREADGROUP with NOACK reads a whole stream of small events: 384,000 of them in 128Mi."""
+    server = run.start()
+    server.call("XGROUP", "CREATE", "events", "readers", 0, "MKSTREAM")
+    fields = ("kind", "page-view", "path", "/cart", "status", "200", "user")
+    server.pipeline(command("XADD", "events", "*", *fields, user) for user in range(3_000 * run.limit // MIB))
+    reader = run.client(server)
+    reader.sendall(command("XREADGROUP", "GROUP", "readers", "one", "NOACK", "STREAMS", "events", ">") + command("QUIT"))
+    run.facts["delivered"] = read_until_closed(reader).count(b"page-view")
 
 
 def queue(run: Run) -> None:
@@ -394,7 +427,7 @@ def restart(run: Run) -> None:
 Load = Callable[[Run], None]
 LOADS: list[Load] = [
     fill_small, fill_large, bgsave, aof_rewrite, full_sync, replica_stall,
-    slow_subscriber, pipelines, queue, refill, restart,
+    slow_subscriber, pipelines, blocked_workers, stream_read, queue, refill, restart,
 ]  # fmt: skip
 
 

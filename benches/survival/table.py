@@ -2,7 +2,7 @@
 """Runs real servers in memory cgroups with the arguments that `plimsoll fix` writes, and prints who survived.
 
 A cell gives the peak in percent of the limit, or a death: `K` if Plimsoll had foretold it, `K!` if not.
-A `d` and a number follow the peak if `maxmemory-clients` disconnected that many clients.
+Where a load counts what its clients receive, a patched server must deliver as much as an unpatched one.
 The servers take turns, so that each load meets each of them. survive.py describes the loads.
 Exit code: 0 if the profiles did what docs/size.md says, or if no cgroup can be made; else 1.
 """
@@ -30,9 +30,6 @@ LIMITS_MIB = [64, 128, 256]
 LARGE_MIB = 1024
 # The rule that names a server's weakest point.
 WARNING_RULE = "burst-exceeds-headroom"
-CLIENT_LIMIT = "--maxmemory-clients"
-# A server that peaks below this percentage of its limit without that option must not lose a client to it.
-SAFE_PERCENT = 80
 
 
 @dataclass(frozen=True)
@@ -53,6 +50,8 @@ FRAGMENTATION = Load("delete half, refill with larger values", "refill")
 SNAPSHOT = Load("snapshot, 20,000 writes/s", "bgsave", 20_000, has_volume=True)
 STALL = Load("a replica stalls for 100 MB", "replica-stall", cause="replica", has_volume=True, has_replica=True)
 SUBSCRIBER = Load("one slow subscriber", "slow-subscriber", cause="subscriber")
+BATCH = Load("a batch for blocked workers", "blocked-workers")
+STREAM = Load("one large read of a stream", "stream-read")
 LOADS = [
     Load("fill, 100 to 400 B", "fill-small"),
     Load("fill, 10 to 100 KB", "fill-large"),
@@ -64,6 +63,8 @@ LOADS = [
     STALL,
     SUBSCRIBER,
     Load("50 pipelines", "pipelines", cause="pipelin"),
+    BATCH,
+    STREAM,
     FRAGMENTATION,
 ]
 
@@ -90,9 +91,8 @@ class Outcome:
     is_killed: bool
     is_foretold: bool
     peak_mib: int
-    dropped_clients: int
-    # If clients were dropped: the same run without the limit on their buffers.
-    unlimited: Outcome | None = None
+    # The jobs or events that the clients received, if the load counts them.
+    delivered: int | None
 
     def percent(self) -> float:
         return 100 * self.peak_mib / self.limit_mib
@@ -100,7 +100,7 @@ class Outcome:
     def cell(self) -> str:
         if self.is_killed:
             return "K" if self.is_foretold or self.profile == UNPATCHED else "K!"
-        return str(round(self.percent())) + (f"d{self.dropped_clients}" if self.dropped_clients else "")
+        return str(round(self.percent()))
 
 
 def workload(name: str, load: Load, limit_mib: int, arguments: list[str]) -> list[Json]:
@@ -154,8 +154,6 @@ def set_up(binary: Path, profile: str, load: Load, limit_mib: int) -> Setup:
     # The master comes first.
     rate = re.search(r"(?:above about|fits even at) ([\d,]+) writes/s", " ".join(model.split()))
     arguments = master["spec"]["template"]["spec"]["containers"][0]["args"]
-    if profile == "bounded" and CLIENT_LIMIT not in arguments:
-        sys.exit(f"{load.title}, {limit_mib}Mi: bounded writes no {CLIENT_LIMIT}: {arguments}")
     return Setup(arguments, warning, int(rate[1].replace(",", "")) if rate else None)
 
 
@@ -180,17 +178,13 @@ def find_servers() -> list[Path]:
 
 def observe(server: Path, load: Load, limit_mib: int, profile: str, setup: Setup, cgroup: Path) -> Outcome:
     result = run(server, load, limit_mib, setup.arguments, cgroup)
-    dropped, unlimited = result.get("evicted_clients", 0), None
-    if dropped and CLIENT_LIMIT in setup.arguments:
-        at = setup.arguments.index(CLIENT_LIMIT)
-        unlimited = observe(server, load, limit_mib, UNPATCHED, Setup(setup.arguments[:at] + setup.arguments[at + 2 :]), cgroup)
     is_killed = result["verdict"] == "killed"
-    return Outcome(load, limit_mib, profile, is_killed, setup.foretells(load), result["peak_mib"], dropped, unlimited)
+    return Outcome(load, limit_mib, profile, is_killed, setup.foretells(load), result["peak_mib"], result.get("delivered"))
 
 
 def measure(options: argparse.Namespace, servers: list[Path]) -> list[Outcome]:
     outcomes = []
-    for row, load in enumerate([SNAPSHOT, STALL, SUBSCRIBER] if options.short else LOADS):
+    for row, load in enumerate([SNAPSHOT, STALL, SUBSCRIBER, BATCH, STREAM] if options.short else LOADS):
         limits = [128] if options.short else LIMITS_MIB + [LARGE_MIB] * load.has_volume
         for column, limit_mib in enumerate(limits):
             server = servers[(row + column) % len(servers)]
@@ -211,10 +205,10 @@ def print_table(outcomes: list[Outcome]) -> None:
         killed = [one.is_killed for one in outcomes if one.profile == name]
         totals.append(f"**{sum(killed)} of {len(killed)}**")
     print("| **killed** |", " | ".join(totals), "|")
-    print("\n| load | limit | dropped clients | peak without maxmemory-clients |\n|---|---|---|---|")
+    print("\n| load | limit | profile | delivered |\n|---|---|---|---|")
     for one in outcomes:
-        if one.unlimited:
-            print(f"| {one.load.title} | {one.limit_mib}Mi | {one.dropped_clients} | {one.unlimited.cell()} |")
+        if one.delivered is not None:
+            print(f"| {one.load.title} | {one.limit_mib}Mi | {one.profile} | {one.delivered} |")
 
 
 def check_rates(options: argparse.Namespace, servers: list[Path]) -> list[str]:
@@ -239,12 +233,14 @@ def check_rates(options: argparse.Namespace, servers: list[Path]) -> list[str]:
 def find_faults(outcomes: list[Outcome]) -> list[str]:
     faults = []
     deaths = [one for one in outcomes if one.is_killed]
-    lost = sum(one.profile == "bounded" for one in deaths)
-    if lost:
-        faults.append(f"bounded lost {lost} servers")
+    for one in deaths:
+        if one.profile == "bounded":
+            faults.append(f"bounded lost a server under {one.load.title} at {one.limit_mib}Mi")
+    unpatched = {(one.load, one.limit_mib): one.delivered for one in outcomes if one.profile == UNPATCHED}
     for one in outcomes:
-        if one.unlimited and not one.unlimited.is_killed and one.unlimited.percent() < SAFE_PERCENT:
-            faults.append(f"{one.profile} dropped clients without need under {one.load.title} at {one.limit_mib}Mi")
+        wanted = unpatched[one.load, one.limit_mib]
+        if one.delivered != wanted or wanted == 0:
+            faults.append(f"{one.profile} delivered {one.delivered} of {wanted} under {one.load.title} at {one.limit_mib}Mi")
     for one in deaths:
         if one.profile == "production" and not one.is_foretold and one.load != FRAGMENTATION:
             faults.append(f"production did not foretell the death under {one.load.title} at {one.limit_mib}Mi")
@@ -265,7 +261,7 @@ def left_out(why: str) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=Path, help="plimsoll")
-    parser.add_argument("--short", action="store_true", help="three loads at 128Mi")
+    parser.add_argument("--short", action="store_true", help="five loads at 128Mi")
     parser.add_argument("--cgroup", type=Path, help="where to make cgroups; on v2 a delegated, empty one")
     options = parser.parse_args()
     if not os.access(options.binary, os.X_OK):
