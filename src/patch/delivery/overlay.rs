@@ -15,7 +15,7 @@ use super::tail::{DirectiveSyntax, Tail};
 use crate::kubernetes::{Pointer, text_at};
 use crate::patch::container_path;
 use crate::patch::edit::{self, TreeError};
-use crate::redis::split_directive_name_and_value;
+use crate::redis::{MAXMEMORY_CLIENTS, split_directive_name_and_value};
 use crate::workload::{
     OVERLAY_ANNOTATION, OVERLAY_FOLDER, Overlay, Workload, clean_absolute_path, is_overlay_volume, overlay_volume_name,
 };
@@ -228,8 +228,13 @@ impl OverlayMount<'_> {
         directive: Directive,
     ) -> Option<String> {
         let current_tail = self.split_trailing_directives(object);
-        let mut tail =
-            Tail::split_off_trailing_directives(DirectiveSyntax::Lines, read_overlay_annotation(stored)?, self.owned);
+        // A rollout has given up `maxmemory-clients` by now, although the stored file still has it.
+        let is_given_up = |line: &&str| {
+            line.starts_with(MAXMEMORY_CLIENTS) && !self.owned.iter().any(|owned| owned.name == MAXMEMORY_CLIENTS)
+        };
+        let text: String =
+            read_overlay_annotation(stored)?.split_inclusive('\n').filter(|line| !is_given_up(line)).collect();
+        let mut tail = Tail::split_off_trailing_directives(DirectiveSyntax::Lines, &text, self.owned);
         tail.directives.retain(|line| {
             !self.owned.contains(line)
                 || *line == directive

@@ -19,7 +19,7 @@ use crate::patch::container_path;
 use crate::patch::ownership::mark::{Entry, Key, Mark};
 use crate::patch::ownership::probe_argument;
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, startup_probe};
-use crate::redis::EMPTY_WORD;
+use crate::redis::{EMPTY_WORD, MAXMEMORY_CLIENTS};
 use crate::rules;
 
 /// The Pod template annotation that contains the plan. Annotations named `plimsoll.dev/plan-…` are added and removed
@@ -91,9 +91,11 @@ pub(super) fn pod_annotations_pointer(object: &Value) -> Pointer {
 fn is_allowed_plan_entry(path: &str, entry: &Entry) -> bool {
     if entry.via.is_some() {
         let is_image_command = entry.was.as_ref().is_none_or(is_string_array);
-        return rules::entries().any(|rule| rule.info.adds_directive == Some(path))
-            && entry.set.as_str().is_some_and(is_safe_directive_value)
-            && is_image_command;
+        // A stored plan keeps its `maxmemory-clients` until the next rollout.
+        let is_known = path == MAXMEMORY_CLIENTS || rules::entries().any(|rule| rule.info.adds_directive == Some(path));
+        let is_safe = entry.set.as_str().is_some_and(is_safe_directive_value)
+            || (path == rules::SAVE && entry.is_default_save_points());
+        return is_known && is_safe && is_image_command;
     }
     match path {
         MEMORY_LIMIT_PATH | MEMORY_REQUEST_PATH => parse_quantity_as_bytes(&entry.set).is_some_and(|bytes| bytes > 0),

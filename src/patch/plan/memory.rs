@@ -59,7 +59,10 @@ fn format_annotation_line_for_container(
         .values
         .get(MEMORY_REQUEST_PATH)
         .and_then(|entry| entry.was.as_ref()?.as_str().zip(entry.set.as_str()));
-    let route = maxmemory.and_then(|entry| find_maxmemory_delivery(spec, container, entry));
+    // The CEL policy writes no save points, and a maxmemory without them would stop this server's snapshots.
+    let needs_save_points = container_plan.values.values().any(Entry::is_default_save_points);
+    let route =
+        maxmemory.filter(|_| !needs_save_points).and_then(|entry| find_maxmemory_delivery(spec, container, entry));
     if request.is_none() && route.is_none() {
         return None;
     }

@@ -85,7 +85,8 @@ fn saved_findings_of_different_releases_are_compared() {
     assert_eq!(counts(&v0_7, &v0_8), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_8, &v0_9), [0, 0, 0, 12]);
     assert_eq!(counts(&v0_9, &v0_11), [0, 0, 0, 12]);
-    assert_eq!(counts(&v0_11, &v0_12), [0, 0, 0, 12]);
+    // The default profile of 0.12.0 has more rules.
+    assert_eq!(counts(&v0_11, &v0_12), [3, 0, 0, 12]);
     let trend = plimsoll(&["report", &new, &old]).out;
     let rows: Vec<&str> = trend.lines().skip_while(|line| !line.contains("over time")).skip(1).collect();
     assert!(rows[0].contains("undated") && rows[1].contains("2026-12-25"), "{trend}");

@@ -158,6 +158,9 @@ fn whatever_names_the_deleted_rule_still_loads() {
     Policies::parse(&[("p.yaml".to_owned(), policy.to_string()), ("e.yaml".to_owned(), exception)]).unwrap();
 
     let manifests = read(file_of(RELEASE_0_12, "manifests/outdated.yaml"));
+    let jobs = manifests.split("---\n").nth(1).unwrap();
+    let manifests = jobs
+        .replace("resources: {requests: {memory", "args: [--maxmemory, 55mb]\n          resources: {requests: {memory");
     let annotated = format!("{{name: jobs, annotations: {{plimsoll.dev/ignore: {DELETED_RULE}}}, namespace");
     let baseline = read(file_of(RELEASE_0_12, "baseline.json"));
     assert!(baseline.contains(DELETED_RULE));
