@@ -18,7 +18,8 @@ use crate::kubernetes::{
 use crate::manifests::ManifestSet;
 use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::PURPOSE;
-use crate::rules::{Edit, RuleId, Severity};
+use crate::redis::DEFAULT_SAVE_OPTIONS;
+use crate::rules::{Edit, RuleId, SAVE, Severity};
 use crate::workload::Config;
 
 /// The eviction policy of a server that sets none.
@@ -216,6 +217,13 @@ impl RenderingVerifier {
                     [name, value].map(|text| split_config_or_command_into_words(Some(&text.as_str().into())));
                 directives.push(DirectiveWords { name, value });
             }
+        }
+        // The default save points go with an old Redis's first argument, although no fix names them.
+        if !directives.is_empty()
+            && before.configs.values().any(|config| config.needs_save_points_with_first_argument())
+        {
+            let value = DEFAULT_SAVE_OPTIONS.split(' ').map(str::to_owned).collect();
+            directives.push(DirectiveWords { name: vec![SAVE.to_owned()], value });
         }
         Self { before, intended, directives, follow_up_findings: later, random_fields: BTreeSet::new() }
     }

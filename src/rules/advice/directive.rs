@@ -75,6 +75,7 @@ impl Fix {
             name != SAVE && server.config.as_ref().is_some_and(Config::needs_save_points_with_first_argument);
         let options =
             if needs_save_points { format!("--{SAVE} {DEFAULT_SAVE_OPTIONS} --{line}") } else { format!("--{line}") };
+        let manual = if needs_save_points { format!("add `{options}`") } else { format!("set `{line}`") };
         let description = match &*server.delivery_of(name) {
             Delivery::Script => format!("add `{options}` to the start script"),
             Delivery::Args => match server.config.as_ref().and_then(|config| config.image_command) {
@@ -85,14 +86,14 @@ impl Fix {
             Delivery::Overlay(overlay) => format!("append `{line}` to {}", overlay.key),
             Delivery::Display(reason) => {
                 remarks.push(ViolationRemark::Caveat(reason.clone()));
-                return Self { remarks, ..Self::display(&format!("set `{line}`")) };
+                return Self { remarks, ..Self::display(&manual) };
             }
             Delivery::Unknown(needs) => {
                 remarks.push(ViolationRemark::Caveat(format!(
                     "where it takes effect is unknown: {}",
                     needs.format_reason_for_unknown_fact()
                 )));
-                return Self { needs: Some(needs.clone()), remarks, ..Self::display(&format!("set `{line}`")) };
+                return Self { needs: Some(needs.clone()), remarks, ..Self::display(&manual) };
             }
         };
         if !server.delivery_assumptions().is_empty() {

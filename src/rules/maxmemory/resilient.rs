@@ -6,7 +6,7 @@
 use super::derived::Derived;
 use super::size;
 use crate::redis::{REPLICA_BUFFER, SUBSCRIBER_BUFFER};
-use crate::workload::{Container, Persistence, Topology, Workload};
+use crate::workload::{Config, Container, Persistence, Topology, Workload};
 
 const MIB: u64 = 1 << 20;
 /// The memory that a server without data uses.
@@ -39,7 +39,9 @@ impl ForkBehavior {
         let persistence = server.config.as_ref().and_then(|config| config.persistence.value());
         let never = workload.topology == Topology::Standalone && persistence == Some(&Persistence::None);
         let is_followed = server.config.as_ref().is_some_and(|config| config.has_replicas_elsewhere);
-        if never && !is_followed && !workload.is_named_like_part { Self::Never } else { Self::Maybe }
+        // Such a server gets the default save points together with its maxmemory.
+        let will_save = server.config.as_ref().is_some_and(Config::needs_save_points_with_first_argument);
+        if never && !is_followed && !will_save && !workload.is_named_like_part { Self::Never } else { Self::Maybe }
     }
 
     /// Returns the largest maxmemory whose peak fits a limit, in whole MiB.

@@ -34,6 +34,9 @@ impl Scene<'_> {
         if !hook_saves && (skips || hook.contains_phrase("shutdown nosave")) {
             return Some("it stops with `nosave`");
         }
+        if !hook_saves && server.config.as_ref()?.may_have_dropped_save_points() {
+            return Some("its image may be older than Redis 6.2, which has no save points beside other arguments");
+        }
         self.loses_stop_signal(server).then_some("its shell keeps SIGTERM from the server")
     }
 

@@ -9,7 +9,7 @@ use super::delivery_kinds::Delivery;
 use super::fact::{Fact, Setting};
 use crate::kubernetes::Place;
 use crate::needs::Needs;
-use crate::redis::{Bytes, DefaultSavePoints, RefusalKind};
+use crate::redis::{Bytes, DefaultSavePoints, RefusalKind, is_secret_directive};
 
 mod assumed;
 mod command;
@@ -166,6 +166,17 @@ impl Config {
     /// Returns true if the server would stop saving if it got an argument, unless its save points come with that.
     pub(crate) fn needs_save_points_with_first_argument(&self) -> bool {
         self.has_default_save_points_in(&[DefaultSavePoints::DroppedByAnyArgument])
+            || (self.may_have_dropped_save_points() && self.has_only_an_assumed_password())
+    }
+
+    /// Returns true if a script may start the server with no argument at all, because its password may be empty.
+    fn has_only_an_assumed_password(&self) -> bool {
+        let mut assumptions = self.assumed.iter().flat_map(|fact| &fact.assumptions);
+        let mut applied = self.directives.path_configs.iter().flat_map(|path| &path.loaded.applied);
+        self.files.is_empty()
+            && self.directives.is_scripted
+            && assumptions.any(|assumption| *assumption == ModelAssumption::PasswordIsOneWord)
+            && applied.all(|line| is_secret_directive(&line.name))
     }
 
     /// Returns true if the server's arguments may have turned its snapshots off, although none of them is `--save`.
