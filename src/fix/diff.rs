@@ -51,7 +51,7 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known:
     // A line that would have to be hidden or escaped is omitted from the context, so that the diff still applies.
     let is_suspect = |index: usize| {
         let Some(line) = old.get(index) else { return false };
-        old_shown.get(index) != Some(line) || !is_safe_as_context(&old, index) || holds_ci_command(line)
+        old_shown.get(index) != Some(line) || hide_doubtful_words(&old_shown, index).is_some() || holds_ci_command(line)
     };
     // `git apply` drops the first folder of a path.
     let needs_folder = file.name.contains('/') && !file.name.starts_with('/') && !file.name.starts_with("./");
@@ -65,22 +65,27 @@ pub(crate) fn write_redacted_diff(page: &mut Page<'_>, file: &EditedFile, known:
                 Some(index) => old_shown.get(index),
                 None => change.new_index().and_then(|index| new_shown.get(index)),
             };
-            let mut line = line.copied().unwrap_or(HIDDEN).to_owned();
             // The first line after a change is never omitted.
-            if change.tag() == ChangeTag::Equal && change.old_index().is_some_and(|at| !is_safe_as_context(&old, at)) {
-                line = line.replacen(line.trim(), HIDDEN, 1);
-            }
-            write_diff_line(page, change.tag(), &line, known)?;
+            let unchanged = change.old_index().filter(|_| change.tag() == ChangeTag::Equal);
+            let shortened = unchanged.and_then(|index| hide_doubtful_words(&old_shown, index));
+            write_diff_line(page, change.tag(), shortened.as_deref().or(line.copied()).unwrap_or(HIDDEN), known)?;
         }
     }
     Ok(())
 }
 
-/// A secret can stand under any name and in any comment, so an unchanged line is shown only if each of its words is
-/// known to be none.
-fn is_safe_as_context(lines: &[&str], index: usize) -> bool {
-    let (above, line) = (index.checked_sub(1).map_or("", |above| lines[above]), lines[index].trim_end());
-    !line.contains(['@', '=']) && find_password_free_prefix(above, line, None).rest_marker.is_none()
+/// Hides an unchanged line from the first word on that may be a secret, which can stand under any name and in any
+/// comment. Returns `None` if the line has no such word.
+fn hide_doubtful_words(lines: &[&str], index: usize) -> Option<String> {
+    let (above, whole) = (index.checked_sub(1).and_then(|above| lines.get(above)), lines.get(index)?);
+    let line = whole.trim_end();
+    let prefix = find_password_free_prefix(above.unwrap_or(&""), line, None);
+    // Even the value of a harmless field can be an address with a login.
+    let login = line.find(['@', '=']).map(|at| line[..at].rfind(' ').unwrap_or(0));
+    let length = login.into_iter().chain(prefix.rest_marker.map(|_| prefix.length)).min()?;
+    let (shown, rest) = line.split_at(length);
+    let blanks = &rest[..rest.len() - rest.trim_start().len()];
+    Some(format!("{shown}{blanks}{HIDDEN}{}", &whole[line.len()..]))
 }
 
 /// Compares two texts. A line that starts with `::` counts as changed, because a CI runner would obey it as context.

@@ -27,8 +27,7 @@ use super::loaded::{
 };
 use super::malformed::is_invalid_even_in_future_releases;
 use super::near_miss::find_intended_directive_for_typo;
-use super::redacted::HIDDEN;
-use super::redacted::is_secret_directive;
+use super::redacted::{HIDDEN, is_secret_directive};
 use super::refused::{DirectiveError, RedisConfLine};
 use super::sentinel;
 use super::server::VersionKnowledge;
@@ -259,7 +258,9 @@ impl ConfigLoader<'_> {
     }
 
     fn load_lines_and_check_cluster_replica_conflict(&mut self, text: &JoinedConfigText) {
+        let mut previous_line: &[u8] = &[];
         for (number, line, origin) in text.numbered_lines_with_origins() {
+            let above = std::mem::replace(&mut previous_line, line);
             if line.is_empty() || line.first() == Some(&b'#') {
                 continue;
             }
@@ -268,7 +269,7 @@ impl ConfigLoader<'_> {
             if !self.files.take_room(BYTES_PER_DIRECTIVE + 2 * line.len() + self.loaded.applied.len()) {
                 return self.record_unreadable_config_part("", UnseenPart::MoreLines, Some(&origin));
             }
-            self.apply_line_or_record_problem(&RedisConfLine::new(number, line, &origin));
+            self.apply_line_or_record_problem(&RedisConfLine::new(number, line, &origin), above);
         }
         let is_replica = self.effective_first_argument_in_lowercase("replicaof").is_some_and(|host| host != b"no");
         if self.effective_first_argument_in_lowercase("cluster-enabled").is_some_and(|value| value == b"yes")
@@ -285,7 +286,7 @@ impl ConfigLoader<'_> {
         Some(self.loaded.last(directive)?.words.first()?.unredacted_bytes().to_ascii_lowercase())
     }
 
-    fn apply_line_or_record_problem(&mut self, line: &RedisConfLine) {
+    fn apply_line_or_record_problem(&mut self, line: &RedisConfLine, above: &[u8]) {
         let Some(mut words) = self.split_line_or_record_problem(line) else { return };
         if words.is_empty() {
             return;
@@ -297,8 +298,11 @@ impl ConfigLoader<'_> {
         let stands_alone = words.is_empty() && !matches!(line.origin, Origin::Args { .. });
         if let Err(refused) = self.validate_and_apply_directive(line, &name, words) {
             let mut shown = truncate_directive_name_before_possible_password(&name);
-            // A word on a line of its own may be a password that has slipped from the line above.
-            if stands_alone
+            // A password may have slipped from the line above. In an ACL rule, it begins with `>`.
+            let above = String::from_utf8_lossy(above).to_ascii_lowercase();
+            let above = above.trim_matches(['#', ' ']);
+            let is_awaited = !above.contains(' ') && is_secret_directive(above);
+            if (stands_alone || is_awaited || name.starts_with('>'))
                 && refused.kind == ProblemKind::UnknownDirective
                 && !is_directive(&shown)
                 && find_intended_directive_for_typo(&shown).is_none()

@@ -33,11 +33,11 @@ fn probe(kind: &str, script: &str) -> String {
 }
 
 #[test]
-fn probe_with_a_password_variable_is_not_redacted() {
+fn diff_beside_a_probe_with_a_password_variable_applies() {
     let script = "redis-cli -a \"${REDIS_PASSWORD}\" ping";
     let text = format!("{CACHE}{}", probe("readinessProbe", script));
     let diff = apply_diff(&Repository::new(&[("deploy/cache.yaml", &text)]), "deploy", "deploy/cache.yaml");
-    assert!(diff.contains(script), "{diff}");
+    assert!(diff.contains("+            timeoutSeconds: 5") && !diff.contains("(redacted)"), "{diff}");
 }
 
 #[test]

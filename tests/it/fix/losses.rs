@@ -60,6 +60,7 @@ fn a_server_that_would_lose_writes_is_not_restarted() {
         ),
         STORE.replace(POD, &format!("      terminationGracePeriodSeconds: 0\n{POD}")),
         STORE.replace("redis:7.4", "redis:6.0.9"),
+        STORE.replace("redis:7.4", "redis:buster"),
         STORE.replace(POD, seed),
         as_deployment(STORE)
             .replace(ARGS, &format!("{ARGS}\n          {pod_name}"))
@@ -91,6 +92,17 @@ fn an_old_server_gets_its_save_points_with_its_first_argument() {
     let (fixed, _) = fix(&manifest, "--new");
     assert_eq!(fixed.matches("--save").count(), 3, "{fixed}");
     assert_eq!(fix(&fixed, "--new").0, fixed);
+
+    // Without its optional password, this server has no argument.
+    let password = "env: [{name: PW, valueFrom: {secretKeyRef: {name: carts, key: password, optional: true}}}]";
+    for script in [
+        r#"if [ -n "$PW" ]; then exec redis-server --requirepass "$PW"; else exec redis-server; fi"#,
+        r#"exec redis-server ${PW:+--requirepass "$PW"}"#,
+    ] {
+        let start = format!("6.0.9\n          command: [sh, -c, '{script}']\n          {password}");
+        let (fixed, said) = fix(&manifest.replace("6.0.9", &start), "--new");
+        assert!(fixed.contains("--save 3600 1") && fixed.contains("--maxmemory 238mb"), "{fixed}{said}");
+    }
 
     let template =
         manifest.replace("{requests: {memory: 256Mi}, limits: {memory: 512Mi}}", "{{ toJson .Values.resources }}");
@@ -142,14 +154,17 @@ fn a_diff_shows_no_value_and_no_comment_as_context() {
 
 #[test]
 fn a_password_on_a_line_of_its_own_is_not_quoted() {
-    let server = STORE.replace(ARGS, "args: [/conf/redis.conf]").replace(
+    let server = STORE.replace("redis:7.4", "redis:7.4.0").replace(ARGS, "args: [/conf/redis.conf]").replace(
         "/data}]\n",
         "/data}, {name: conf, mountPath: /conf}]\n      volumes: [{name: conf, configMap: {name: carts}}]\n",
     );
-    for above in ["requirepass", "# requirepass", "user app on"] {
-        let file = format!(
-            "metadata: {{name: carts, namespace: shop}}\ndata:\n  redis.conf: |\n    {above}\n    example-first"
-        );
+    for lines in [
+        "requirepass\n    example-first",
+        "# requirepass\n    example-first and more",
+        "masterauth\n    example-first and more",
+        "user app on\n    >example-first ~* +@all",
+    ] {
+        let file = format!("metadata: {{name: carts, namespace: shop}}\ndata:\n  redis.conf: |\n    {lines}");
         let repository =
             Repository::new(&[("redis.yaml", &format!("apiVersion: v1\nkind: ConfigMap\n{file}\n---\n{server}"))]);
         for options in ["--details", "-o json", "-o sarif"] {

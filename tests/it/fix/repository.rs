@@ -111,7 +111,8 @@ fn rename_command_target_is_redacted_in_diffs() {
         ("--rename-command CONFIG, hunter2", "CONFIG, (redacted)"),
         ("--rename-command CONFIG hunter2", "CONFIG (redacted)"),
         ("--rename-command, KEYS, '', --rename-command, CONFIG, hunter2", "KEYS, '', --rename-command"),
-        ("'--rename-command KEYS \"\" --rename-command CONFIG hunter2'", "KEYS \"\" --rename-command"),
+        // This line gets no edit, so it is left out.
+        ("'--rename-command KEYS \"\" --rename-command CONFIG hunter2'", "@@\n           resources:"),
         ("--save, ''] # sentinel rename-command main CONFIG hunter2 [", "main CONFIG (redacted)"),
     ] {
         let cache = CACHE.replace("--save, \"\"", args);
