@@ -125,9 +125,10 @@ impl PlannedFixes {
     }
 
     fn is_minor(&self, change: &ObjectChangeByFix) -> bool {
-        self.applied
-            .get(&change.key)
-            .is_some_and(|applied| is_minor_fix(&applied.fixable.finding, &applied.chosen.edits))
+        let Some(applied) = self.applied.get(&change.key) else { return false };
+        let finding = &applied.fixable.finding;
+        is_minor_fix(finding, &applied.chosen.edits)
+            && !self.planned_earlier.contains(&FindingId::from_finding(finding))
     }
 
     fn find_dangerous_changes(

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::apply::{apply_chosen_alternative, list_objects_created_by_edits};
 use super::danger::Danger;
 use super::directive::DirectiveToWrite;
+use super::finding_id::FindingId;
 use super::growth::sum_memory_request_bytes;
 use super::left::{UnfixedFinding, takes_new_objects};
 use super::round::{FixRound, ObjectAfterFix, PendingFileFix};
@@ -84,6 +85,8 @@ pub(super) struct PlannedFixes {
     pub(super) blocked: BTreeSet<PlannedFindingKey>,
     /// The findings whose fixes or suggestions are withheld because they would harm a running server.
     pub(super) withheld_as_harmful: BTreeMap<PlannedFindingKey, Danger>,
+    /// The findings that a plan fixed before a chart got its first edits. Their fixes share the restart for those.
+    pub(super) planned_earlier: BTreeSet<FindingId>,
     /// The number of fixes that are skipped only because they are Unsafe.
     pub(super) skipped_unsafe_count: usize,
     /// One message for each fix that would exceed a ResourceQuota.

@@ -221,7 +221,7 @@ impl<'a> EditVerifier<'a> {
             progress.releases.insert(
                 *index,
                 set.ok().map(|mut set| {
-                    Rc::new(RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection))
+                    Rc::new(RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection, None))
                 }),
             );
         }
@@ -303,7 +303,8 @@ impl<'a> EditVerifier<'a> {
             release_indices.iter().copied().zip(self.render_releases_with_drafts(drafts, release_indices))
         {
             let mut set = set.map_err(|reason| (index, UnwritableReason::ChartFails(reason)))?;
-            let state = RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection);
+            let earlier = progress.releases.get(&index).and_then(Option::as_deref);
+            let state = RenderedRelease::plan_fixes_for_rendering(&mut set, self.policies, self.selection, earlier);
             if let Some(Some(before)) = progress.releases.get_mut(&index) {
                 Rc::make_mut(before).tolerate_requests_below_new_limits(&state);
             }

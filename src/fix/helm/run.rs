@@ -45,7 +45,7 @@ pub(crate) fn fix_releases(
         let Some(set) = project.renderings.get_mut(*position) else { continue };
         progress
             .releases
-            .insert(*index, Some(Rc::new(RenderedRelease::plan_fixes_for_rendering(set, policies, selection))));
+            .insert(*index, Some(Rc::new(RenderedRelease::plan_fixes_for_rendering(set, policies, selection, None))));
     }
     if !selection.follows_advice
         && rendered.keys().all(|index| list_fixes_for_current_findings(&progress, *index).is_empty())

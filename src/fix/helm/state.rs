@@ -124,15 +124,18 @@ impl RenderedRelease {
         self.fixes.iter().map(|fix| &fix.applied).chain(&self.suggestions)
     }
 
-    /// Plans the fixes for a rendered release. `set` is unchanged when this returns.
+    /// Plans the fixes for a rendered release. `set` is unchanged when this returns. `earlier` is the plan from before the
+    /// last edit.
     pub(super) fn plan_fixes_for_rendering(
         set: &mut ManifestSet,
         policies: &Policies,
         selection: &FixSelection,
+        earlier: Option<&Self>,
     ) -> Self {
         let before = Rendering::from_manifests(set, policies);
         let (containers, is_public_chart) = index_containers_and_detect_public_chart(set, policies);
-        let mut plan = PlannedFixes::default();
+        let planned_earlier = earlier.iter().flat_map(|release| &release.fixes).map(|fix| fix.id.clone()).collect();
+        let mut plan = PlannedFixes { planned_earlier, ..PlannedFixes::default() };
         plan.apply_harmless_fixes(set, policies, selection);
         let intended = if plan.applied.is_empty() { before.clone() } else { Rendering::from_manifests(set, policies) };
         let unread_keys = set.list_redis_values_keys_ignored_by_chart();

@@ -114,7 +114,8 @@ fn cpu_and_default_value_fixes_are_held_until_another_fix_restarts_the_pod() {
     let fixed = Fixed::new(&manifest, "--profile baseline");
     assert_eq!(fixed.text(), manifest, "{}", fixed.said);
     fixed.says("is not worth a restart");
-    let text = Fixed::new(&manifest.replace("Seconds: 5", "Seconds: 1"), "--profile baseline").text();
+    let unequal = manifest.replace("{limits:", "{requests: {memory: 768Mi}, limits:");
+    let text = Fixed::new(&unequal, "--profile baseline").text();
     assert!(text.contains(", noeviction") && !text.contains("200m}"), "{text}");
 }
 
