@@ -251,7 +251,8 @@ impl Expected {
                 "warned" => &outcome.warned,
                 _ => &outcome.patched,
             };
-            let expected: BTreeSet<String> = rules.iter().cloned().collect();
+            let mut expected: BTreeSet<String> = rules.iter().cloned().collect();
+            expected.retain(|id| !crate::rules::DELETED.contains(&id.as_str()));
             let mut actual: BTreeSet<String> = actual.iter().cloned().collect();
             actual.retain(|id| {
                 expected.contains(id)

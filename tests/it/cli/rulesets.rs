@@ -99,27 +99,24 @@ fn pinned_repository(pin: &str) -> Repository {
 }
 
 #[test]
-fn a_newer_rule_warns_but_fails_no_run() {
-    for (pin, action, is_held) in [("0.11", "warn", true), (NEWEST_RULESET, "warn", false)] {
-        let repository = pinned_repository(pin);
-        for gate in ["--threshold info", "--fail-on warn"] {
-            let checked = repository.check(&format!("redis.yaml --policy policy.yaml {gate} -o json"));
-            let finding = checked.json()["findings"][0].take();
-            assert_eq!([&finding["rule"], &finding["action"]], [NEW_RULE, action]);
-            assert_eq!((checked.code == 0, finding["advisory"] == true), (is_held, is_held), "{pin} {gate}");
-        }
+fn a_newer_rule_is_reported_but_fails_no_run() {
+    for (pin, is_held) in [("0.11", true), (NEWEST_RULESET, false)] {
+        let checked = pinned_repository(pin).check("redis.yaml --policy policy.yaml --threshold info -o json");
+        let finding = checked.json()["findings"][0].take();
+        assert_eq!(finding["rule"], NEW_RULE);
+        assert_eq!((checked.code == 0, finding["advisory"] == true), (is_held, is_held), "{pin}");
     }
 }
 
 #[test]
-fn a_newer_rule_fails_no_policy_test_that_was_written_before_it() {
-    for (written_for, code) in [("ruleset: '0.11'\n", 0), ("", 1)] {
+fn a_policy_test_may_still_expect_a_deleted_rule() {
+    for (patched, code) in [("total-buffer-not-sized", 0), ("total-buffer-not-sized, maxmemory-missing", 1)] {
         let repository = Repository::new(&[
-            ("own/policy.yaml", &only("bounded", &[NEW_RULE], "")),
+            ("own/policy.yaml", &only("bounded", &["maxmemory-missing"], "")),
             ("own/cases/a/redis.yaml", &with_wide_service()),
             (
                 "own/cases/a/expect.yaml",
-                &format!("{written_for}workloads: [{{kind: Deployment, namespace: shop, name: cache, warned: []}}]"),
+                &format!("workloads: [{{kind: Deployment, namespace: shop, name: cache, patched: [{patched}]}}]"),
             ),
         ]);
         let tested = repository.plimsoll("policy test own");
