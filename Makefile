@@ -45,8 +45,8 @@ test-dist: programs
 bless:
 	PLIMSOLL_BLESS=1 cargo test --lib policy::profiles
 	PLIMSOLL_BLESS=1 INSTA_UPDATE=always cargo test --test it -- \
-		cli::check cli::formats cli::impact cli::inspect cli::policy cli::trial docs:: laws::lasting::bound_in live::page registration:: \
-		released::answers released::post_renderer rules::
+		cli::check cli::formats cli::impact cli::inspect cli::outputs cli::policy cli::recorded_values cli::trial \
+		docs:: laws::lasting::bound_in live::page registration:: released::answers released::post_renderer rules::
 
 # The snapshots of what a real API server stores and kubectl prints, and docs/tutorial.md; tests/fixtures/lives/operations.md from a real node.
 bless-cluster: control-plane debian-packages

@@ -49,7 +49,6 @@ pub(crate) struct Component {
 
 /// The facts about a component that its StatefulSet or Deployment cannot express.
 #[derive(Debug, Clone, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct ComponentFacts {
     /// True if the operator never creates the StatefulSet's governing Service, and nothing depends on that Service.
     pub(super) lacks_governing_service: bool,

@@ -113,9 +113,9 @@ pub(super) fn has_same_ignore_annotations(old: &Value, new: &Value) -> bool {
 
 /// Alters the reason beside an ignore annotation, so that it accepts the workload's present change too.
 pub(crate) fn renew_ignore_reason(object: &mut Value) {
-    const RENEWED: &str = "Accepted again for change";
+    const RENEWED: &str = "(accepted again for change";
     let own = read_annotation(object, IGNORE_REASON).split(RENEWED).next().unwrap_or_default();
-    let reason = format!("{} {RENEWED} {}.", own.trim_end(), digest(object));
+    let reason = format!("{} {RENEWED} {})", own.trim_end(), digest(object));
     set_own_annotation(object, IGNORE_REASON, reason.trim_start());
 }
 

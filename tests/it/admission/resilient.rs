@@ -299,13 +299,13 @@ fn custom_resources_get_maxmemory_and_buffer_limits_in_their_fields() {
         let (first, _) = namespace.apply(&limited("256Mi"), None);
         assert_eq!(namespace.apply(&limited("256Mi"), Some(&first)).0, first, "{name}");
         let fixed = fix(&serde_saphyr::to_string(&limited("256Mi")).unwrap(), &["--profile", "resilient"]);
-        for part in ["maxmemory 116mb", "limit replica 64mb 0 0", "limit pubsub 25mb 6400kb 60"] {
+        for part in ["maxmemory 116mb", "output-buffer-limit ", " replica 64mb 0 0", " pubsub 25mb 6400kb 60"] {
             assert!(words(&first).contains(part) && words(&fixed[0]).contains(part), "{name}: {first} {}", fixed[0]);
         }
         for mode in [Mode::Enforce, Mode::Warn] {
             namespace.policies = Policies::clone(&namespace.policies).capped(mode);
             let small = words(&namespace.apply(&limited("128Mi"), Some(&first)).0);
-            for part in ["maxmemory 55mb", "limit replica 32mb 0 0", "limit pubsub 12mb 3mb 60"] {
+            for part in ["maxmemory 55mb", "output-buffer-limit ", " replica 32mb 0 0", " pubsub 12mb 3mb 60"] {
                 assert!(small.contains(part) && !small.contains("64mb"), "{name} {mode:?}: {small}");
             }
         }
