@@ -31,6 +31,8 @@ pub(crate) struct Meter {
     /// The lowest that the remaining memory budget has been, in bytes. [`Meter::measure`] computes the peak usage from
     /// it.
     least_memory: Cell<usize>,
+    /// The part of the used memory that copies of a shell's state hold.
+    copied_bytes: Cell<usize>,
     /// True if [`Meter::reuse`] has tried to use a cached result.
     has_tried_cache: Cell<bool>,
     ran_out_with_cache: Cell<bool>,
@@ -78,6 +80,7 @@ impl Meter {
             sidecar_work: Cell::new(MAX_SIDECAR_WORK),
             sidecar_memory: Cell::new(MAX_MEMORY),
             least_memory: Cell::new(MAX_MEMORY),
+            copied_bytes: Cell::new(0),
             has_tried_cache: Cell::new(false),
             ran_out_with_cache: Cell::new(false),
             work_not_charged_to_review: Cell::new(0),
@@ -139,15 +142,15 @@ impl Meter {
         }
     }
 
-    /// Returns the remaining work and memory as one number, for [`Self::has_used_an_eighth_of_object_budget_since`].
+    /// Returns the remaining work and memory as one number, for [`Self::has_used_share_of_one_loop_since`].
     pub(crate) fn remaining_work_and_memory_as_one_number(&self) -> usize {
         self.work.get() + self.memory.get() * MAX_WORK.div_ceil(MAX_MEMORY)
     }
 
-    /// Returns true if about an eighth of an object's budget has been used since `remaining_before` was taken from
+    /// Returns true if about a sixteenth of an object's budget has been used since `remaining_before` was taken from
     /// [`Self::remaining_work_and_memory_as_one_number`].
-    pub(crate) fn has_used_an_eighth_of_object_budget_since(&self, remaining_before: usize) -> bool {
-        remaining_before.saturating_sub(self.remaining_work_and_memory_as_one_number()) > MAX_WORK / 8
+    pub(crate) fn has_used_share_of_one_loop_since(&self, remaining_before: usize) -> bool {
+        remaining_before.saturating_sub(self.remaining_work_and_memory_as_one_number()) > MAX_WORK / 16
     }
 
     /// Returns the bytes of memory that remain; 0 if the budget is spent.
@@ -183,6 +186,23 @@ impl Meter {
     /// Credits `bytes` of freed memory to the object's remaining memory budget.
     pub(crate) fn give_back(&self, bytes: usize) {
         self.memory.set(self.memory.get().saturating_add(bytes).min(MAX_MEMORY));
+    }
+
+    /// Charges for a copy of a shell's state, like [`Meter::keep`].
+    pub(crate) fn keep_copy(&self, bytes: usize) {
+        self.copied_bytes.update(|copied| copied.saturating_add(bytes));
+        self.keep(bytes);
+    }
+
+    /// Credits a copy that was dropped or joined with another.
+    pub(crate) fn give_back_copy(&self, bytes: usize) {
+        self.copied_bytes.update(|copied| copied.saturating_sub(bytes));
+        self.give_back(bytes);
+    }
+
+    /// Returns a guard that credits the copies which are made while it lives. None outlives the child process that it is for.
+    pub(crate) fn scope_copies(&self) -> CopyScope<'_> {
+        CopyScope { meter: self, copied_before: self.copied_bytes.get() }
     }
 
     /// Runs optional work with a quarter of the remaining budget. Returns `None` if that is not enough; the rest of the
@@ -249,6 +269,18 @@ impl Meter {
         if !self.is_spent() && self.review.as_ref().is_some_and(|review| !review.try_charge_work(work)) {
             self.state.set(State::CutShort);
         }
+    }
+}
+
+/// The guard of [`Meter::scope_copies`].
+pub(crate) struct CopyScope<'m> {
+    meter: &'m Meter,
+    copied_before: usize,
+}
+
+impl Drop for CopyScope<'_> {
+    fn drop(&mut self) {
+        self.meter.give_back_copy(self.meter.copied_bytes.get().saturating_sub(self.copied_before));
     }
 }
 

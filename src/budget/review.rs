@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The most work for reading one object, in the units of [`Meter::work`](super::Meter::work). The start scripts of
-/// well-known Helm charts need half of this.
-pub(super) const MAX_WORK: usize = 4_500_000;
+/// The most work for reading one object, in the units of [`Meter::work`](super::Meter::work). A start script that
+/// polls Sentinels and peers for its master needs half of this.
+pub(super) const MAX_WORK: usize = 9_000_000;
 /// A review's budget, as a multiple of `MAX_WORK`. The review of a workload reads it again after each round of
 /// look-ups. The review of a ConfigMap reads every workload that uses it, before and after the change.
-const MAX_FULL_READS_PER_REVIEW: usize = 64;
+const MAX_FULL_READS_PER_REVIEW: usize = 32;
 
 /// The total work that one admission review may spend on reading objects. Clones share the same budget.
 #[derive(Debug, Clone)]

@@ -125,7 +125,7 @@ impl Workload {
 impl Container {
     /// Returns true if the container is a server whose configuration is known and sets no maxmemory above 0, and
     /// Plimsoll has no delivery through which to set one.
-    pub(super) fn is_server_lacking_maxmemory_and_delivery(&self) -> bool {
+    pub(crate) fn is_server_lacking_maxmemory_and_delivery(&self) -> bool {
         let is_bound = |config: &Config| config.maxmemory.value().is_some_and(|setting| setting.value > 0);
         let config = self.config.as_ref().filter(|config| config.unseen.is_none() && !is_bound(config));
         self.role == Role::Server && config.is_some() && !self.has_writable_delivery()

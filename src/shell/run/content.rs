@@ -140,6 +140,20 @@ impl FileContent {
         whole
     }
 
+    /// Ends the last line if that ends in an unknown value, and `other_branch` ends in a line break. For all that is known, a
+    /// value could make `echo` drop its line break, but not one that is assumed to be a word.
+    pub(crate) fn end_last_line_like(&mut self, other_branch: &Self) {
+        let is_open =
+            matches!(self.last_piece(), Some(TextPiece::Unknown(unknown)) if unknown.shape == TextShape::Line);
+        if is_open && matches!(other_branch.last_piece(), Some(TextPiece::Known(known)) if known.ends_with('\n')) {
+            self.append(&PartialText::from("\n"));
+        }
+    }
+
+    fn last_piece(&self) -> Option<&TextPiece> {
+        self.parts.last()?.text.pieces().last()
+    }
+
     /// Joins the contents that a file has on two branches. Common lines at the start and end stay, and the lines
     /// between them become uncertain. The result may have extra empty lines, which are harmless. Returns `None` unless
     /// the contents differ by whole lines.

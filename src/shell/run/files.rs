@@ -357,8 +357,10 @@ fn join_branch_contents(
         return Some(joined);
     }
     container.budget_meter().lend(first.size_in_bytes() + second.size_in_bytes()).then_some(())?;
-    let [first, second] = [first, second].map(|content| {
+    let [mut first, mut second] = [first, second].map(|content| {
         content.assuming_no_line_break_in_unknown_values(|start| container.assumes_value_has_no_line_break(start))
     });
+    first.end_last_line_like(&second);
+    second.end_last_line_like(&first);
     first.join_branches_by_line(&second)
 }

@@ -269,6 +269,7 @@ impl<'w> Interpreter<'w> {
         match kind {
             CommandKind::Group(list) => self.run_list(list, state),
             CommandKind::Subshell(list) => {
+                let _copies = self.world.budget_meter().scope_copies();
                 let inner = self.clone_state_and_charge_budget(&state);
                 let end = self.run_subshell(inner, |runner, inner| runner.run_list(list, inner))?;
                 Self::apply_subshell_effects(&mut state, end);

@@ -40,7 +40,7 @@ impl Interpreter<'_> {
         break_state: Option<&ShellState>,
     ) -> bool {
         (self.sleep_count > start.sleeps || break_state.is_some())
-            && self.world.budget_meter().has_used_an_eighth_of_object_budget_since(start.budget)
+            && self.world.budget_meter().has_used_share_of_one_loop_since(start.budget)
     }
 
     pub(super) fn run_for_loop(

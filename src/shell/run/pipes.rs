@@ -69,6 +69,7 @@ impl Interpreter<'_> {
         commands: &[ShellCommand],
         mut state: ShellState,
     ) -> Option<ShellState> {
+        let _copies = self.world.budget_meter().scope_copies();
         let before = std::mem::take(&mut self.touched);
         let mut stages: Vec<FilesReadAndWritten> = Vec::new();
         let mut input = state.streams.stream_of_descriptor(0);

@@ -87,6 +87,7 @@ impl Interpreter<'_> {
             return Some(self.finish_with_unknown_output_and_status(&call.display_name(), state));
         }
         // The wrapped command is another process, so its variables and working directory do not affect the shell.
+        let _copies = self.world.budget_meter().scope_copies();
         let mut process = self.clone_state_and_charge_budget(&state);
         if is_cleared {
             process.mark_variables_unknown(&Needs::thing("{}").with(call.display_name()));
@@ -355,6 +356,7 @@ impl Interpreter<'_> {
         is_exec: bool,
         mut state: ShellState,
     ) -> Option<ShellState> {
+        let _copies = self.world.budget_meter().scope_copies();
         let mut inner = self.clone_state_and_charge_budget(&state);
         let world = self.world;
         for (name, variable) in inner.variables.iter_mut().filter(|(_, variable)| !variable.is_exported) {

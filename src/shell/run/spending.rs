@@ -105,7 +105,7 @@ impl Interpreter<'_> {
 
     /// Clones `state` for a second execution path, and charges the budget for the clone.
     pub(super) fn clone_state_and_charge_budget(&self, state: &ShellState) -> ShellState {
-        self.world.budget_meter().keep(state.clone_size_in_bytes());
+        self.world.budget_meter().keep_copy(state.clone_size_in_bytes());
         state.clone()
     }
 

@@ -19,7 +19,7 @@ impl ShellState {
         let weight = other_branch.clone_size_in_bytes();
         // Joining two states costs about as much work as creating both.
         let is_within_budget = container.budget_meter().work(self.clone_size_in_bytes() + weight);
-        container.budget_meter().give_back(weight);
+        container.budget_meter().give_back_copy(weight);
         if !is_within_budget || self == other_branch {
             return self;
         }

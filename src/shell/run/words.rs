@@ -294,6 +294,7 @@ impl Interpreter<'_> {
         if let Some(word) = find_path_if_list_is_only_input_redirect(commands) {
             return self.read_file_for_command_substitution(word, state);
         }
+        let _copies = self.world.budget_meter().scope_copies();
         let mut inner = self.clone_state_and_charge_budget(state);
         inner.streams.start_capturing_stdout();
         // bash turns `set -e` off inside a command substitution; dash does not.

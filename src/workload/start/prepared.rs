@@ -51,7 +51,9 @@ fn simulate_volumes_after_init(pod: &PodContext, images: &dyn ImageKnowledge) ->
         return volumes;
     }
     for container in containers {
-        if text_at(container, "/restartPolicy") == "Always" || array_at(container, "/volumeMounts").is_empty() {
+        // A container that only waits for the master often runs the longest script.
+        let can_write = array_at(container, "/volumeMounts").iter().any(|mount| mount["readOnly"] != true);
+        if text_at(container, "/restartPolicy") == "Always" || !can_write {
             continue;
         }
         let environment = ContainerEnvironment::from_container(pod, container);
