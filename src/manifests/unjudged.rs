@@ -58,6 +58,12 @@ impl UnjudgedReason {
                 && matches!(Reading::of_object(object, &Snapshot::new()), Reading::NotRedis);
             return is_hidden.then_some(Self::PlaceholderImage);
         }
+        if name.group() == "batch" {
+            // Most Jobs with a Redis image run a client, so only a Job with a server is reported.
+            let job = json::at(object, "/spec/jobTemplate").unwrap_or(object);
+            let workload = read_pod_template_as_deployment(job).and_then(Reading::workload);
+            return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
+        }
         // An intermediate object such as a ValkeyNode is skipped: the resource above it and the workload below it are
         // both judged.
         if Kind::of(name).is_some() || find_owning_operator_resource(object).is_some() {
@@ -68,12 +74,6 @@ impl UnjudgedReason {
         }
         if is_operators(name, object) || is_redis_enterprise_cluster_or_database(name) {
             return Some(Self::UnsupportedOperator);
-        }
-        if name.group() == "batch" {
-            // Most Jobs with a Redis image run a client, so only a Job with a server is reported.
-            let job = json::at(object, "/spec/jobTemplate").unwrap_or(object);
-            let workload = read_pod_template_as_deployment(job).and_then(Reading::workload);
-            return workload.filter(|workload| workload.servers().next().is_some()).map(|_| Self::Job);
         }
         // An OpenShift Template has a list of objects under `objects`.
         let is_unknown =
