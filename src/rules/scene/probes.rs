@@ -10,8 +10,8 @@ use super::answers::Tristate;
 use super::lists::Scene;
 use super::login::{DEFAULT_USER, LoginAttempt};
 use super::variables::EnvValue;
-use crate::kubernetes::{json, strings_at};
-use crate::redis::RedisClientTask;
+use crate::kubernetes::{json, strings_at, text_at};
+use crate::redis::{RedisClientTask, parse_image_version_if_publisher_is_known};
 use crate::shell::{
     CLIENT_OPTIONS_WITH_VALUE, ClientFailure, ControlOperator, ProbeVariable, ProbedContainer, ScriptCommand, base_name,
 };
@@ -146,6 +146,7 @@ impl<'a> Scene<'a> {
             fails_on_error: false,
             command: String::new(),
         };
+        self.apply_variables_of_valkey_cli(container, script, program_name(statement), &mut call);
         let mut has_socket = false;
         let mut words =
             statement.words.iter().skip(1).map(|word| self.substitute_container_variable(container, script, word));
@@ -183,6 +184,41 @@ impl<'a> Scene<'a> {
             }
         }
         None
+    }
+
+    /// From 9.2, Valkey's client takes its defaults from variables. Its images also install it as `redis-cli`.
+    fn apply_variables_of_valkey_cli(
+        &self,
+        container: &'a Value,
+        script: &ProbeScript,
+        program: &str,
+        call: &mut RedisCliCall,
+    ) {
+        let image = text_at(container, "/image");
+        let version = parse_image_version_if_publisher_is_known(image).map(|(_, version)| version);
+        let is_older = version.is_some_and(|version| (version.major, version.minor.unwrap_or(u16::MAX)) < (9, 2));
+        if is_older || !(program == "valkey-cli" || image.contains("valkey")) {
+            return;
+        }
+        let is_newer = version.is_some_and(|version| (version.major, version.minor.unwrap_or(0)) >= (9, 2));
+        let read = |name: &str| match self.read_env_variable(container, name) {
+            _ if script.contains_text_outside_echo(&name.to_ascii_lowercase()) => EnvValue::Unknown,
+            EnvValue::Text(_) if !is_newer => EnvValue::Unknown,
+            value => value,
+        };
+        match read("VALKEYCLI_PORT") {
+            EnvValue::Unset => {}
+            EnvValue::Text(port) => call.port = port.parse().ok(),
+            _ => call.port = None,
+        }
+        match read("VALKEYCLI_HOST") {
+            EnvValue::Unset => {}
+            EnvValue::Text(host) => call.host = self.classify_host(host),
+            _ => call.host = HostKind::Unknown,
+        }
+        if read("VALKEYCLI_USER") != EnvValue::Unset {
+            call.user = None;
+        }
     }
 
     /// Returns the value that the container declares for a shell word such as `$PORT`. Any other word is returned
