@@ -4,6 +4,7 @@ mod call;
 #[cfg(test)]
 mod captured_tests;
 mod fallback_answer;
+mod field_owners;
 mod lookup_handover;
 pub(super) mod no_verdict;
 mod policy_review;

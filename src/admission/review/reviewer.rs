@@ -12,6 +12,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::call::{SharedResources, WebhookCall};
+use super::field_owners::give_back_patched_fields;
 use super::no_verdict::{NoVerdict, Unanswered};
 use crate::admission::config::Limits;
 use crate::admission::decode::envelope_error::EnvelopeError;
@@ -150,7 +151,12 @@ impl Reviewer {
         let (mut rule_actions, mut enforce_preview) = (RuleActions::default(), None);
         let (outcome, answer) = match call.compute_verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
-            Ok(Some(VerdictWithPreview { verdict, preview })) => {
+            Ok(Some(VerdictWithPreview { mut verdict, preview })) => {
+                if let Some(sender) = sender.as_deref().filter(|_| !verdict.patch.is_empty()) {
+                    let give_back = || give_back_patched_fields(&request, sender, &verdict.patch);
+                    let operation = resources.compute_pool.run_json_parser(body.len(), give_back).await;
+                    verdict.patch.extend(operation);
+                }
                 enforce_preview = preview;
                 if verdict.unsettled {
                     metrics.count_review_with_unconverged_fixes();
