@@ -79,6 +79,7 @@ spec:
     alerts-missing: warn
     client-bypasses-sentinel: warn
     client-single-node-of-cluster: warn
+    data-left-behind: deny
     operator-refuses-resource: deny
     dragonfly-cannot-start: {action: warn, severities: {high: deny}}
     dragonfly-limit-missing: deny

@@ -122,13 +122,14 @@ impl AdoptionPlan {
 
 async fn record_peak(group: &mut [&mut WorkloadAdoptionPlan], annotator: &Annotator, time: Timestamp) {
     let Some(first) = group.first() else { return };
-    let mut bytes = BTreeMap::new();
+    let (mut bytes, mut maxmemory) = (BTreeMap::new(), BTreeMap::new());
     for entry in &*group {
         entry.add_peaks_to(&mut bytes);
+        maxmemory.extend(entry.list_maxmemory_from_config_maps());
     }
     // An adoption keeps its own time, since its limits were not chosen again.
     let mut measurement = first.subject.measurement.clone().unwrap_or_else(|| Measurement::new(time));
-    measurement.peak = Some(MeasuredPeak::new(time, bytes));
+    measurement.peak = Some(MeasuredPeak::new(time, bytes, maxmemory));
     let mut annotations = Map::new();
     annotations.insert(MEASURED_ANNOTATION.to_owned(), Value::from(measurement.to_annotation()));
     let patch = build_annotation_patch(&first.subject.stored, annotations);

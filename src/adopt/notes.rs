@@ -7,7 +7,6 @@ use super::eviction::is_evicting_policy;
 use super::plan::WorkloadAdoptionPlan;
 use super::remaining::Progress;
 use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
-use crate::kubernetes::quote_for_shell;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 
@@ -105,10 +104,7 @@ fn add_cautions_on_servers(entry: &WorkloadAdoptionPlan, notes: &mut BTreeSet<St
     }
 }
 
-pub(super) fn format_note_if_undo_leaves_maxmemory(
-    entry: &WorkloadAdoptionPlan,
-    adopt_command: &str,
-) -> Option<String> {
+pub(super) fn format_note_if_undo_leaves_maxmemory(entry: &WorkloadAdoptionPlan) -> Option<String> {
     if entry.subject.has_only_peak || entry.subject.rollout.outlook != MaxmemoryAfterRollout::AlreadyConfigured {
         return None;
     }
@@ -122,17 +118,9 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(
         .as_ref()
         .map(|restart| format!(" That {}.", restart.describe_effect_of_applying()))
         .unwrap_or_default();
-    let workload = entry.subject.workload_ref();
-    let again = if workload.kind == "Deployment" {
-        format!(" Then undo again with `{adopt_command} --undo`: a rollback restores the adoption of a Deployment.")
-    } else {
-        String::new()
-    };
     Some(format!(
-        "maxmemory is in the configuration by now, and stays. If the webhook wrote it, `kubectl -n {} rollout undo {}` takes it \
-         away (docs/lifecycle.md).{effect}{again}",
-        quote_for_shell(&workload.namespace),
-        quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name))
+        "maxmemory is in the configuration by now, and stays. If the server needs more room, raise its memory limit. Only an \
+         exception for maxmemory-missing and a rollout take Plimsoll's value away (docs/lifecycle.md).{effect}"
     ))
 }
 

@@ -27,6 +27,18 @@ impl WorkloadAdoptionPlan {
             && are_all_bounded
     }
 
+    /// Lists by container the maxmemory that a ConfigMap sets. The webhook gives it to new Pods if that line goes.
+    pub(super) fn list_maxmemory_from_config_maps(&self) -> Vec<(String, u64)> {
+        let mut values = Vec::new();
+        for server in self.subject.workload.servers().filter(|_| self.subject.resource.is_none()) {
+            let setting = server.config.as_ref().and_then(|config| config.maxmemory.value());
+            if let Some(setting) = setting.filter(|setting| setting.origin.object.kind == "ConfigMap") {
+                values.push((server.name.clone(), setting.value));
+            }
+        }
+        values
+    }
+
     pub(super) fn add_peaks_to(&self, by_container: &mut BTreeMap<String, u64>) {
         for server in &self.servers {
             let Ok(sample) = &server.info else { continue };

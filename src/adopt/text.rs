@@ -58,7 +58,7 @@ impl AdoptionPlan {
         let mut listed = BTreeSet::new();
         for entry in &entries {
             let entry_notes = if self.is_undo {
-                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry, &self.command.for_same_workloads()))
+                Vec::from_iter(format_note_if_undo_leaves_maxmemory(entry))
             } else {
                 list_cautions(entry)
             };

@@ -13,10 +13,10 @@ use crate::patch::ownership::{MEMORY_LIMIT_PATH, MEMORY_REQUEST_PATH, ParsedMark
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{DeliveryMode, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement, Ratio, has_no_maxmemory};
+use crate::rules::{ADOPT, MEASURED_ANNOTATION, MeasuredPeak, Measurement, Ratio, has_no_maxmemory};
 use crate::workload::{Container, Workload};
 
-/// Puts the annotations of the stored adoption back into an update that merely lacks them, and returns that patch.
+/// Puts the annotations of the stored adoption or recorded maxmemory back into an update that merely lacks them, and returns that patch.
 pub(super) fn restore_adoption(
     policies: &Policies,
     request: &mut Request,
@@ -27,14 +27,16 @@ pub(super) fn restore_adoption(
     if !lacks(MEASURED_ANNOTATION) || request.subresource.is_some() || is_being_deleted(&request.object) {
         return Vec::new();
     }
-    let Some(measurement) = Measurement::read_if_adopted(stored) else { return Vec::new() };
-    if sender.is_some_and(Sender::removes_annotations_on_purpose)
+    let adoption = Measurement::read_if_adopted(stored);
+    let records_bound = MeasuredPeak::read(stored).is_some_and(|peak| !peak.maxmemory.is_empty());
+    if (adoption.is_none() && !records_bound)
+        || sender.is_some_and(Sender::removes_annotations_on_purpose)
         || policies.of(&Target::namespace(&request.target.namespace)).exempts(&request.user)
     {
         return Vec::new();
     }
     let mut annotations = json!({MEASURED_ANNOTATION: stored["metadata"]["annotations"][MEASURED_ANNOTATION]});
-    if measurement.annotated && lacks(ADOPT) {
+    if adoption.is_some_and(|adoption| adoption.annotated) && lacks(ADOPT) {
         annotations[ADOPT] = "true".into();
     }
     let sent = Arc::clone(&request.object);

@@ -37,7 +37,8 @@ pub(super) fn decide_review_and_add_receipt(
         && let Some(patched) = verdict.apply_to(object_as_sent).map(Arc::new)
     {
         let request = Request { object: plan::expand_plan_if_present(&patched), ..request.clone() };
-        let options = ReviewOptions { scope: Scope::Denying, now, is_dry_run, client, prior: PriorSource::Inventory };
+        let options =
+            ReviewOptions { scope: Scope::FirstWarnings, now, is_dry_run, client, prior: PriorSource::Inventory };
         let validation = Review::read(Hook::Validate, &request, surroundings, options, CachedReads::default());
         fit_warnings_to_validation(policies, &validation, &mut verdict.warnings);
     }

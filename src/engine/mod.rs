@@ -44,6 +44,7 @@ mod notices;
 mod operator;
 mod planned;
 mod purpose;
+mod renamed;
 mod request;
 mod resize;
 mod resolve;

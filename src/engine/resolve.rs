@@ -10,6 +10,7 @@ use super::answer::decide_review_and_add_receipt;
 use super::failed_lookups::ask_to_try_again;
 use super::findings::evaluate::Scope;
 use super::planned;
+use super::renamed::{rename_stored_container, with_measurement_renamed};
 use super::request::intent::Intent;
 use super::request::kind::RequestKind;
 use super::request::marks::RequestMarks;
@@ -48,7 +49,7 @@ pub struct Resolution {
     request: Request,
     /// The request as it was sent, before plans were expanded; `None` until the first step.
     sent: Option<Request>,
-    /// The patch that has put a dropped adoption back into `sent`.
+    /// The patch that has put a dropped adoption back into `sent`, or renamed its container.
     adoption_patch: Vec<json_patch::PatchOperation>,
     seen: Snapshot,
     /// The look-ups whose results contain plans that are not expanded yet.
@@ -161,8 +162,13 @@ impl Resolution {
         if self.sent.is_none() {
             if self.hook == Hook::Mutate {
                 self.adoption_patch = restore_adoption(&self.policies, &mut self.request, self.sender.as_deref());
+                if let Some(object) = with_measurement_renamed(&self.request) {
+                    self.adoption_patch.extend(crate::patch::diff(&self.request.object, &object));
+                    self.request.object = Arc::new(object);
+                }
             }
-            let expanded = planned::expand_plans_in_request(self.hook, &self.request);
+            let mut expanded = planned::expand_plans_in_request(self.hook, &self.request);
+            rename_stored_container(&mut expanded);
             self.sent = Some(std::mem::replace(&mut self.request, expanded));
         }
         self.cache_workloads_referring_to_object();

@@ -168,6 +168,11 @@ pub(crate) fn rule_adds_maxmemory(rule_id: &str) -> bool {
     rule_adds_directive(rule_id, "maxmemory")
 }
 
+/// Returns true if the rule reports that a memory limit is missing, and its fix adds one.
+pub(crate) fn rule_adds_limit(rule_id: &str) -> bool {
+    entry(rule_id).is_some_and(|entry| entry.info.with_first_limit.is_some())
+}
+
 /// Returns true if the rule reports that `directive` is missing, and its fix adds it.
 pub(crate) fn rule_adds_directive(rule_id: &str, directive: &str) -> bool {
     entry(rule_id).is_some_and(|entry| entry.info.adds_directive == Some(directive))

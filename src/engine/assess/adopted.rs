@@ -136,6 +136,6 @@ impl AdoptedServer<'_> {
     fn is_missing_limit(&self, assessment: &Assessment) -> bool {
         assessment.finding.subject == self.server.name
             && !assessment.fix_edits().is_empty()
-            && rules::entry(&assessment.finding.rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
+            && rules::rule_adds_limit(&assessment.finding.rule)
     }
 }

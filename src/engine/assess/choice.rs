@@ -44,7 +44,7 @@ impl Assessor<'_, '_> {
         if self.history.has_only_volume {
             add_cost_for_old_data(assessment);
         }
-        let reasons = if let Some(server) = find_server_without_maxmemory(assessment, assessed) {
+        let reasons = if let Some(server) = find_server_without_maxmemory(assessment, assessed.component) {
             let adopted = adopted.iter().find(|adopted| adopted.server.name == server.name);
             let adopted = adopted.map(|adopted| adopted.maxmemory);
             let choice = choose(&ServerFacts { adopted, ..self.read_server_facts(assessment, assessed, server) });
@@ -73,14 +73,14 @@ impl Assessor<'_, '_> {
         server: &Container,
     ) -> ServerFacts {
         let (policy, component, history) = (assessed.policy, assessed.component, &self.history);
-        let mut past = Past { is_left_alone: true, ..Past::read(history.find_old(component), None, &server.name) };
-        // Only the patch of a Pod template restores a revision, or a value that the rule finds unsafe.
-        if let (Scope::Patching, Some(stored)) = (self.scope, history.stored) {
-            let (_, otherwise) = policy.action(&assessment.finding.rule, assessment.finding.severity);
-            past = Past::read(history.find_old(component), history.rollback_revision, &server.name);
-            past.is_left_alone =
-                policy.derivation.existing == Existing::Keep && (!stored.has_mark() || otherwise == Action::Deny);
-        }
+        // Only the patch of a Pod template restores a revision.
+        let revision = history.rollback_revision.filter(|_| self.scope == Scope::Patching);
+        let mut past = Past::read(history.find_old(component), revision, &server.name);
+        // The revision's value waits for its limit, and is too low for a higher one that the server keeps.
+        past.rollback.take_if(|earlier| match server.memory.limit_bytes() {
+            None => earlier.limit.is_some() || revision.is_some_and(|revision| revision.keeps_bound),
+            limit => limit > earlier.limit && revision.is_some_and(|revision| revision.keeps_bound),
+        });
         past.deleted = history.find_container_before_deletion(component, &server.name).and_then(Earlier::from_server);
         let proposed = find_maxmemory_in_fix(&assessment.finding).map(|(_, bytes)| bytes);
         ServerFacts {
@@ -111,10 +111,10 @@ impl Assessor<'_, '_> {
             let is_limit = setting_group_of_rule(&assessment.finding.rule) == Some(SettingGroup::Limit)
                 && assessment.is_policy_action_mutate();
             let path = assessment.missing_directive().or(is_limit.then_some(MEMORY_LIMIT_PATH));
-            path.is_some_and(|path| revision.ran_without_setting(&Key::directive(&assessment.finding.subject, path)))
+            path.is_some_and(|path| revision.gives_up(&Key::directive(&assessment.finding.subject, path)))
         });
         Vetoes {
-            is_opted_out: self.is_opted_out_of_fix(assessment, assessed),
+            is_opted_out: self.is_opted_out_of_fix(assessment, assessed.resource, assessed.component),
             rollback_ran_without: ran_without,
             would_evict: self.find_purpose_that_fix_would_make_evict(assessment, assessed),
         }
@@ -139,13 +139,18 @@ impl Assessor<'_, '_> {
     }
 
     /// An opt-out doesn't count if the policy would then deny the workload.
-    fn is_opted_out_of_fix(&self, assessment: &Assessment, assessed: &AssessedComponent) -> bool {
-        if self.door != Door::Admission || !is_opted_out(assessed.resource) || !assessment.is_policy_action_mutate() {
+    pub(super) fn is_opted_out_of_fix(
+        &self,
+        assessment: &Assessment,
+        resource: &Value,
+        component: &ComponentModel,
+    ) -> bool {
+        if self.door != Door::Admission || !is_opted_out(resource) || !assessment.is_policy_action_mutate() {
             return false;
         }
         let (policy, finding) = (assessment.policy, &assessment.finding);
         // A chosen value replaces `maxmemory 0`, even if the rule had only advice.
-        let config = find_server_without_maxmemory(assessment, assessed).and_then(|server| server.config.as_ref());
+        let config = find_server_without_maxmemory(assessment, component).and_then(|server| server.config.as_ref());
         let replaces = finding.fix.as_ref().is_some_and(|fix| fix.replaces)
             || config.is_some_and(|config| config.directive(MAXMEMORY).value().is_some());
         let is_demanded = policy.action(&finding.rule, finding.severity).1 == Action::Deny
@@ -208,14 +213,11 @@ impl Assessor<'_, '_> {
     }
 }
 
-fn find_server_without_maxmemory<'a>(
-    assessment: &Assessment,
-    assessed: &AssessedComponent<'_, 'a>,
-) -> Option<&'a Container> {
+fn find_server_without_maxmemory<'a>(assessment: &Assessment, component: &'a ComponentModel) -> Option<&'a Container> {
     if assessment.missing_directive() != Some(MAXMEMORY) {
         return None;
     }
-    assessed.component.model.servers().find(|server| server.name == assessment.finding.subject)
+    component.model.servers().find(|server| server.name == assessment.finding.subject)
 }
 
 /// Adds to a fix that writes maxmemory what happens if the volume holds more, and the way back.
@@ -229,7 +231,12 @@ fn add_cost_for_old_data(assessment: &mut Assessment) {
 }
 
 /// Replaces the rule's value, unless that is the chosen one.
-fn replace_maxmemory_in_fix(assessment: &mut Assessment, context: &Context, server: &Container, chosen: &Bound) {
+pub(super) fn replace_maxmemory_in_fix(
+    assessment: &mut Assessment,
+    context: &Context,
+    server: &Container,
+    chosen: &Bound,
+) {
     let Some(reason) = chosen.source.describe() else { return };
     let mut value = DirectiveValue::from(size::format_redis_size(chosen.bytes)).because(reason.to_owned());
     if let Some(Derived { limit, by }) = chosen.origin(server) {

@@ -48,7 +48,7 @@ impl Assessor<'_, '_> {
             };
             warnings.push(format!(
                 "container {container} gets its first maxmemory, {}, but {caveat}: if it holds more, it evicts keys or \
-                 refuses writes. `plimsoll adopt -n {namespace}` measures it; `kubectl -n {namespace} rollout undo` goes back",
+                 refuses writes. `plimsoll adopt -n {namespace}` measures it; a higher memory limit gives it room",
                 size::format_redis_size(bytes)
             ));
         }

@@ -5,6 +5,7 @@ mod adopted;
 pub(super) mod assessment;
 pub(super) mod assessor;
 mod choice;
+mod last_bound;
 mod measured;
 mod next_findings;
 pub(super) mod purpose;

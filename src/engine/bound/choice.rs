@@ -111,7 +111,7 @@ impl Reason {
 pub(crate) struct Vetoes {
     /// The workload opts out, and the policy would not deny it for that.
     pub(crate) is_opted_out: bool,
-    /// A rollback can thus undo a maxmemory or a limit that turns out to be too small.
+    /// Only outside `enforce`, or out of an unfinished rollout: any other template would replace the Pods that survived.
     pub(crate) rollback_ran_without: bool,
     /// A queue or store whose first maxmemory would wake its eviction policy, which drops keys without any error.
     pub(crate) would_evict: Option<Purpose>,

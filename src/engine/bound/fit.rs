@@ -36,3 +36,13 @@ pub(super) fn fit(earlier: &Earlier, server: &ServerFacts) -> Bound {
     };
     if takes_derived { server.as_derived(derived) } else { kept }
 }
+
+/// Takes the higher of an earlier and the derived value, because a lower one could evict keys or refuse writes.
+pub(super) fn keep_or_raise(earlier: &Earlier, server: &ServerFacts) -> Bound {
+    let kept = fit(earlier, server);
+    let higher = match server.derived {
+        Some(derived) if derived >= kept.bytes => server.as_derived(derived),
+        _ => kept,
+    };
+    Bound { source: Source::Previous, ..higher }
+}

@@ -6,6 +6,7 @@
 //! computes it. Both are in `rules/maxmemory/`, because the rules' advice needs them too.
 //!
 //! These values bypass [`choose`]:
+//! - A server that would still lack a value after all fixes gets its [`LastBound`] back.
 //! - `Context::maxmemory_for` keeps an owned value from falling, before it becomes the `proposed` one.
 //! - `maxmemory-above-ratio` lowers the owner's value under `override`, and `fork-headroom-thin` under `headroom`.
 //! - `fix --workload … --memory …` raises a written value with the limit (`rules/advice/resize.rs`).
@@ -24,13 +25,15 @@
 
 mod choice;
 mod fit;
+mod last;
 mod live;
 mod server;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use self::choice::{Bound, Choice, KEPT, Measured, Reason, Risks, Source, Vetoes};
-use self::fit::fit;
+use self::fit::{fit, keep_or_raise};
+pub(crate) use self::last::{LastBound, choose_maxmemory_for_pod, find_recorded_maxmemory};
 pub(crate) use self::live::{FieldValue, Running, pace, refit_kept_field};
 pub(crate) use self::server::{Earlier, Occasion, Ownership, Past, ServerFacts, find_maxmemory};
 
@@ -78,21 +81,18 @@ fn adopt_unless_below_data(server: &ServerFacts) -> Option<Choice> {
     Some(Choice { reasons: Vec::from_iter(server.risks.find_data_above(bytes)), ..Choice::adopt(bytes) })
 }
 
-/// A rollout that removes the owner's value must not leave the server without one, unless the policy leaves it alone.
-/// A risk that withholds a value which the policy allows, such as a misspelt purpose, never does.
+/// A risk that withholds a value which the policy allows, such as a misspelt purpose, must not take the owner's away.
 fn restore_previous_if_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
+    let previous = server.past.previous.as_ref()?;
     let is_allowed = proposed.is_some() && !server.risks.may_hold_data;
-    let is_restored = if is_allowed { server.risks.find_first(proposed).is_some() } else { !server.past.is_left_alone };
-    if !is_restored {
-        return None;
-    }
-    Some(keep_or_raise(server.past.previous.as_ref()?, server))
+    (is_allowed && server.risks.find_first(proposed).is_some()).then(|| Choice::write(keep_or_raise(previous, server)))
 }
 
 /// The data fitted under the value of the deleted workload, which therefore outweighs every risk.
 fn restore_deleted_if_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
     let deleted = server.past.deleted.as_ref()?;
-    (proposed.is_none() || server.risks.find_first(proposed).is_some()).then(|| keep_or_raise(deleted, server))
+    (proposed.is_none() || server.risks.find_first(proposed).is_some())
+        .then(|| Choice::write(keep_or_raise(deleted, server)))
 }
 
 fn derive_unless_risky(server: &ServerFacts, proposed: Option<u64>) -> Option<Choice> {
@@ -111,7 +111,7 @@ fn keep_owned(server: &ServerFacts) -> Option<Choice> {
     if !is_kept {
         return None;
     }
-    fit_marked(server).or_else(|| Some(keep_or_raise(past.previous.as_ref()?, server)))
+    fit_marked(server).or_else(|| Some(Choice::write(keep_or_raise(past.previous.as_ref()?, server))))
 }
 
 /// `adopt` saw that the unread part sets no maxmemory. That no longer holds once the owner has had one.
@@ -145,14 +145,4 @@ fn is_marked_within_ratio(server: &ServerFacts) -> bool {
 
 fn fit_marked(server: &ServerFacts) -> Option<Choice> {
     Some(Choice::write(fit(server.past.marked.as_ref()?, server)))
-}
-
-/// Takes the higher of an earlier and the derived value, because a lower one could evict keys or refuse writes.
-fn keep_or_raise(earlier: &Earlier, server: &ServerFacts) -> Choice {
-    let kept = fit(earlier, server);
-    let higher = match server.derived {
-        Some(derived) if derived >= kept.bytes => server.as_derived(derived),
-        _ => kept,
-    };
-    Choice::write(Bound { source: Source::Previous, ..higher })
 }

@@ -71,9 +71,6 @@ pub(crate) struct Past {
     pub(crate) had_none: bool,
     /// `previous` may be wrong, because it comes from a ConfigMap and the last rollout was not recorded.
     pub(crate) is_uncertain: bool,
-    /// No Pod template is patched. Or the policy says `existing: keep`, and either the workload has no mark or the policy
-    /// denies it without a value.
-    pub(crate) is_left_alone: bool,
 }
 
 impl Past {

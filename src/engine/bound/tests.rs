@@ -4,7 +4,7 @@ use super::{Earlier, FieldValue, Measured, Occasion, Ownership, Running, ServerF
 use crate::purpose::Purpose;
 
 /// The facts, and the value in MiB with its source and the reasons against it. The limit of 1024 derives 768.
-const TABLE: [(&str, &str); 48] = [
+const TABLE: [(&str, &str); 46] = [
     ("fix", "768 Derived"),
     ("no-limit", ""),
     ("fix running", "768 Derived MayHoldData"),
@@ -14,11 +14,9 @@ const TABLE: [(&str, &str); 48] = [
     ("fix measured misspelt", "768 Derived MisspeltPurpose"),
     ("fix previous", "768 Derived"),
     ("fix previous misspelt", "800 Previous"),
-    ("fix previous misspelt left-alone", "800 Previous"),
-    ("fix previous running misspelt", "800 Previous"),
-    ("fix previous running left-alone", "768 Derived MayHoldData"),
+    ("fix previous running", "768 Derived MayHoldData"),
     ("fix previous running rollback", "600 Rollback"),
-    ("fix previous running ran-without", "800 Previous RollbackRanWithout"),
+    ("fix previous running ran-without", "768 Derived RollbackRanWithout MayHoldData"),
     ("fix deleted", "768 Derived"),
     ("fix deleted measured misspelt", "800 Previous"),
     ("fix rollback measured queue", "600 Rollback WouldEvict"),
@@ -82,7 +80,6 @@ fn add_fact(server: &mut ServerFacts, fact: &str) {
         "rollback" => server.past.rollback = earlier(600),
         "previous" => server.past.previous = earlier(800),
         "deleted" => server.past.deleted = earlier(800),
-        "left-alone" => server.past.is_left_alone = true,
         "misspelt" => server.risks.is_purpose_misspelt = true,
         "measured" => server.risks.measured = Some(Measured { bytes: 900 << 20, time: Timestamp::UNIX_EPOCH }),
         "running" => server.risks.may_hold_data = true,

@@ -7,19 +7,20 @@ use serde_json::Value;
 use crate::engine::assess::assessment::Assessment;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::assess::withhold_reason::WithholdReason;
+use crate::engine::bound::find_maxmemory;
 use crate::engine::findings::derivation::effective_maxmemory_derivation;
 use crate::engine::request::copy_origin::CopyOrigin;
 use crate::engine::resource::{ComponentModel, find_component};
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
-use crate::kubernetes::{Pointer, json, scalar_to_string};
+use crate::kubernetes::{Pointer, Quantity, json, scalar_to_string};
 use crate::patch::ownership::{MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark};
-use crate::patch::{self, Key, Mark};
+use crate::patch::{self, Entry, Key, Mark};
 use crate::rules::{Edit, Existing, Finding, ViolationRemark};
 use crate::workload::declared_pod_request;
 
 impl Assessor<'_, '_> {
     /// Withholds the fixes that would raise a memory request that must stay as it is. In a rollback, a request is
-    /// raised at most to the value of the restored revision. A withheld finding is not denied if the request is at
+    /// raised at most to the value of the restored revision, or of a bound that stays. A withheld finding is not denied if the request is at
     /// least the stored request, or is the request of a previous revision.
     pub(crate) fn withhold_request_raises_for_running_pods(
         &self,
@@ -75,9 +76,13 @@ impl Assessor<'_, '_> {
                 }
                 continue;
             };
-            if let Some(entry) =
-                revision.mark.entries.get(&key).filter(|entry| request < parse_quantity_as_bytes(&entry.set))
-            {
+            let is_bounded = find_maxmemory(self.history.find_old(component), &key.container).is_some();
+            let present = stored_request.filter(|_| revision.keeps_bound && is_bounded);
+            let earlier = revision.mark.entries.get(&key);
+            if present > request.max(earlier.and_then(Entry::amount_bytes)) {
+                let present = present.map(|bytes| Quantity::of_bytes(bytes).to_string());
+                cap_request_fix(&mut assessment.finding, &present.into(), "it");
+            } else if let Some(entry) = earlier.filter(|entry| request < entry.amount_bytes()) {
                 cap_request_fix(&mut assessment.finding, &entry.set, "this revision");
             } else {
                 assessment.withhold_fix_as_risky("this revision ran with it", false);

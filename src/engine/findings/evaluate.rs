@@ -32,6 +32,8 @@ pub(crate) enum Scope<'a> {
     Outcome(&'a [&'a str]),
     /// The rules whose findings can cause a denial.
     Denying,
+    /// Those, and the rules that predict a failed start. They decide whether a mutation warns, and of what first.
+    FirstWarnings,
     /// The rules that predict a failed start and that admission skips, wholly or in part, because another webhook may
     /// still complete the Pod.
     FailedStart,
@@ -44,7 +46,7 @@ pub(crate) enum Scope<'a> {
 impl Scope<'_> {
     /// Returns true if the findings in this scope get an action, in which case the custom rules must run too.
     pub(crate) fn gives_findings_an_action(self) -> bool {
-        matches!(self, Self::All | Self::Outcome(_) | Self::Denying)
+        matches!(self, Self::All | Self::Outcome(_) | Self::Denying | Self::FirstWarnings)
     }
 
     fn includes_rule(self, setting: &RuleSetting) -> bool {
@@ -53,6 +55,7 @@ impl Scope<'_> {
             Self::All | Self::Builtin | Self::Changes => true,
             Self::Staged => rule.stage.is_some(),
             Self::Denying => setting.denies_findings_of_some_severity(),
+            Self::FirstWarnings => setting.denies_findings_of_some_severity() || rule.harm == Some(Harm::FailedStart),
             Self::FailedStart => setting.info.harm == Some(Harm::FailedStart) && setting.info.finds_more_in_files(),
             Self::ConfigMapUpdate => rule.change_harm.is_some() && rule.at_config_map == Strongest::Deny,
             Self::Patching => {

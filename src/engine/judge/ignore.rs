@@ -1,5 +1,5 @@
 //! Handles the annotation with which a workload's author suppresses findings in `check` and in reports. Admission
-//! ignores the annotation, because otherwise any developer could bypass the policy.
+//! takes it only as consent to a loss of data, because otherwise any developer could bypass the policy.
 
 use serde_json::Value;
 
@@ -107,7 +107,7 @@ pub(crate) fn extend_ignore_annotation(object: &Value, rule_ids: &[&str]) -> Opt
 }
 
 /// Returns true if `new` has the ignore annotation and the reason that `old` had. They then accepted an earlier change.
-pub(super) fn has_same_ignore_annotations(old: &Value, new: &Value) -> bool {
+pub(crate) fn has_same_ignore_annotations(old: &Value, new: &Value) -> bool {
     [IGNORE, IGNORE_REASON].iter().all(|key| read_annotation(old, key) == read_annotation(new, key))
 }
 

@@ -3,6 +3,8 @@
 
 pub(super) mod changes;
 mod clauses;
+pub(super) mod exception;
+pub(super) mod kept_bound;
 pub(super) mod mutation;
 pub(super) mod overridden;
 pub(super) mod redactor;

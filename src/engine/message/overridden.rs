@@ -18,7 +18,7 @@ pub(super) fn warn_of_overridden_user_changes(review: &Review, patched: &Value, 
     let kept = resource::read_owned_entries(ParsedMark::read(patched).with_object(patched), is_resource);
     if intent.opts_out && !kept.entries.is_empty() {
         return vec![format!(
-            "the policy demands {}: they stay until a rollback, or an exception and a rollout",
+            "the policy demands {}: they stay until an exception and a rollout",
             format_owned_values(&kept)
         )];
     }

@@ -4,14 +4,15 @@
 use serde_json::Value;
 
 use crate::engine::adoption::{PendingAdoption, read_enforced_adoption, takes_adopted_maxmemory};
-use crate::engine::bound::{Earlier, Occasion, Past, ServerFacts, choose};
+use crate::engine::bound::{Earlier, Occasion, Past, ServerFacts, choose, find_recorded_maxmemory};
 use crate::engine::request::review::Review;
+use crate::patch::ownership::ParsedMark;
 use crate::patch::plan::read_short_image_name;
 use crate::patch::start_file::record_start_lines;
 use crate::patch::{self, Key, Mark, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{Ratio, may_load_data_at_startup};
+use crate::rules::{Ratio, has_no_maxmemory, may_load_data_at_startup};
 use crate::workload::{CustomResourceOwner, Workload, is_known_server_or_sentinel_image};
 
 /// Returns true if a server in `object`, whose model is `pod`, got a maxmemory.
@@ -26,18 +27,25 @@ pub(super) fn add_adopted_maxmemory(
     let Some(measurement) = read_enforced_adoption(policies, policy, owner) else { return false };
     let ratio = policy.derivation.ratio;
     let is_operators = CustomResourceOwner::find_in_owner_references(owner).is_some();
-    let written = ownership::still_owned(owner);
+    let owners_mark = ParsedMark::read(owner);
     let mut mark = Mark::of(object);
     let mut is_changed = false;
     let as_in_template = with_images_of_template(review, object).and_then(|pod| review.surroundings.read_draft(&pod));
     for server in as_in_template.as_deref().unwrap_or(pod).servers() {
         let limit = server.memory.most_bytes();
         let key = Key::directive(&server.name, MAXMEMORY);
+        let marked = match owners_mark.owned.entries.get(&key) {
+            None if has_no_maxmemory(server) && !is_operators => {
+                find_recorded_maxmemory(owners_mark.with_object(owner), &server.name, limit, ratio)
+                    .map(|bytes| Earlier { bytes, limit, formula: None })
+            }
+            entry => entry.and_then(Earlier::from_entry),
+        };
         let choice = choose(&ServerFacts {
             occasion: Occasion::AdoptedPod { follows_limit: is_operators && !may_load_data_at_startup(pod, server) },
             derived: limit.and_then(|limit| policy.derivation.maxmemory_for(pod, server, limit)),
             adopted: measurement.maxmemory_for_next_pod(&server.name, limit, ratio),
-            past: Past { marked: written.entries.get(&key).and_then(Earlier::from_entry), ..Past::default() },
+            past: Past { marked, ..Past::default() },
             ..ServerFacts::default()
         });
         let Some(bytes) = choice.into_written().map(|chosen| chosen.bytes) else { continue };

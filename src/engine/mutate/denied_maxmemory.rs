@@ -63,7 +63,7 @@ pub(super) fn keep_owned_maxmemory_over_denied_value(context: &RolloutContext, r
         let Some(server) = model.servers().find(|server| server.name == key.container) else { continue };
         if !rollout.carried.entries.contains_key(&key)
             || !is_denied_by_policy(policies, &assessment)
-            || is_rollback_to_same_external_maxmemory(review, &model, server)
+            || (review.is_rollout_unfinished() && is_rollback_to_same_external_maxmemory(review, &model, server))
         {
             continue;
         }

@@ -44,7 +44,7 @@ pub(super) fn keep_owned_values(mut context: RolloutContext, rollout: &mut Rollo
             key.path == MEMORY_LIMIT_PATH
                 || (entry.is_directive() && !is_directive_set(model_without_owned.as_deref(), key))
         });
-        rollout.release_ownership(|key| releasable.contains_key(key) && revision.ran_without_setting(key));
+        rollout.release_ownership(|key| releasable.contains_key(key) && revision.gives_up(key));
     }
     rollout.restore_owned_fields(context.rollback_revision, &|container| {
         find_maxmemory(model_without_owned.as_deref(), container)

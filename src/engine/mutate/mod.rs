@@ -6,6 +6,7 @@ pub(super) mod config_map;
 mod default_limit;
 pub(super) mod denied_maxmemory;
 mod kept;
+mod last_bound;
 mod operator_pod;
 mod order;
 mod owned;

@@ -55,9 +55,9 @@ impl RolloutContext<'_> {
         facts
     }
 
-    /// Returns true for a rollback to a revision that ran without the value.
+    /// Returns true for a rollback that gives up a value, because its revision ran without it.
     pub(super) fn ran_without(&self, key: &Key) -> bool {
-        self.rollback_revision.is_some_and(|revision| revision.ran_without_setting(key))
+        self.rollback_revision.is_some_and(|revision| revision.gives_up(key))
     }
 
     /// Lists the `save ""` directives and output buffer limits that were owned in the target revision of a rollback.

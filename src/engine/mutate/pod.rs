@@ -1,12 +1,14 @@
 //! Patches a Pod that a controller creates. If a VerticalPodAutoscaler or a LimitRange changed the Pod's memory limit,
 //! an owned maxmemory or output buffer size is adjusted to that limit, in every mode. A Pod of an adopted workload gets
 //! [its maxmemory](super::adopted_pod), an operator's Pod [its start value](super::operator_pod), and an autoscaled Pod
-//! [its limit](super::autoscaled_pod). Nothing else is changed, because that would conflict with the controller.
+//! [its limit](super::autoscaled_pod). A server that has lost its maxmemory gets [the last one](super::last_bound).
+//! Nothing else is changed, because that would conflict with the controller.
 
 use serde_json::Value;
 
 use super::adopted_pod::add_adopted_maxmemory;
 use super::autoscaled_pod::NewPod;
+use super::last_bound::add_last_maxmemory;
 use super::operator_pod::{start_value_lookup, with_start_value};
 use crate::engine::bound::{Earlier, Occasion, ServerFacts, choose};
 use crate::engine::capacity::scheduling::{find_vertical_pod_autoscaler, vertical_pod_autoscalers_lookup};
@@ -51,7 +53,10 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
             let started = with_start_value(policies, review, owner, &resource, &object);
             started.is_some_and(|started| std::mem::replace(&mut object, started) != object)
         }
-        None => add_adopted_maxmemory(policies, review, pod, owner, &mut object),
+        None => {
+            let is_adopted = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
+            add_last_maxmemory(&new_pod, pod, &mut object) || is_adopted
+        }
     };
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted || is_bounded {

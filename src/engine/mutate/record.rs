@@ -26,10 +26,12 @@ pub(super) fn build_rollout_record(
         review.prior.object.as_ref().is_some_and(|stored| review.surroundings.read_workload(stored).is_some());
     let stored = if ran_redis { review.stored() } else { None };
     let previous_record = stored.and_then(|stored| Record::from_mark(&stored.mark.content));
-    if previous_record.is_some()
-        && stored.is_some_and(|stored| ownership::have_same_pod_template(stored.object, patched.object))
+    // After the fixes, the Pod template may equal the stored template.
+    if let Some(stored) = stored
+        && previous_record.is_some()
+        && ownership::have_same_pod_template(stored.object, patched.object)
     {
-        return previous_record; // After the fixes, the Pod template equals the stored template.
+        return previous_record.map(|record| record.moved_to(stored, patched));
     }
     let owned = &patched.mark.owned;
     let mut facts = workload.outside_facts();

@@ -18,6 +18,8 @@ pub(super) fn without_values_new_in_received_mark(review: &Review) -> Option<Wit
     let (stored, received) = (review.stored()?, review.received());
     match review.operator {
         Some(operator) => resource::remove_values_not_owned_in_stored(operator, received, stored),
+        // A patch changes the mark. The stored one claims more only if the user writes a value that Plimsoll once had.
+        None if ownership::mark_text(received.object) == ownership::mark_text(stored.object) => None,
         None if received_mark_owns_users_directive(stored, received) => None,
         None => ownership::remove_values_not_owned_in_stored(received, stored.mark),
     }

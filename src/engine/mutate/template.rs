@@ -22,13 +22,13 @@ use crate::engine::capacity::default_limit::denies_low_memory_request;
 use crate::engine::findings::charts::ChartMessages;
 use crate::engine::findings::evaluate::Scope;
 use crate::engine::history::History;
+use crate::engine::message::kept_bound::warn_of_kept_bound;
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, Resource};
 use crate::engine::validate::ratchet::component_at_last_rollout;
-use crate::kubernetes::capacity::is_rolling_out;
 use crate::kubernetes::{Inventory, KindRole, Lookup, is_kruise_in_place_update, json};
-use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Record, Rollout, Update};
+use crate::patch::ownership::{self, EarlierRevision, MarkContent, MarkedObject, ParsedMark, Rollout, Update};
 use crate::patch::{self, Entry, Key, Mark};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::{Edit, Finding, Lifecycle, SAVE};
@@ -94,15 +94,13 @@ fn patch_rollout<'p>(
     let stored = review.stored();
 
     // A rollback and an opt-out are handled first, because they apply in every mode.
-    let revision = stored.and_then(|stored| Record::find_rollback_target(stored, received));
+    let revision = review.find_rollback(policies);
     apply_rollback_and_opt_out(&mut rollout, review, revision.as_ref());
     // Another value would turn an in-place update (OpenKruise) into a restart of the Pods.
     let is_in_place = stored.is_some_and(|stored| is_kruise_in_place_update(stored.object, &rollout.object));
-    let is_unfinished =
-        stored.is_some_and(|stored| is_rolling_out(stored.object, stored.object["spec"]["replicas"].as_u64()));
     match &revision {
         _ if is_opted_out(received) => rollout.drop_outdated_values(&workload),
-        Some(revision) if is_unfinished => rollout.running_revision = Some(revision.mark.clone()),
+        Some(revision) if review.is_rollout_unfinished() => rollout.running_revision = Some(revision.mark.clone()),
         _ if is_in_place => rollout.running_revision = Some(rollout.carried.clone()),
         _ => rollout.drop_outdated_values(&workload),
     }
@@ -198,7 +196,7 @@ fn add_waiting_directives(context: &RolloutContext, rollout: &mut Rollout, workl
     }
 }
 
-/// Applies the policy's fixes until no applicable fix remains. `model` is the model of `rollout.object`.
+/// Applies the policy's fixes until none remains, and then gives back what is gone of the last bound. `model` is the model of `rollout.object`.
 fn apply_fixes<'p>(
     assessor: &Assessor<'p, '_>,
     review: &Review,
@@ -218,6 +216,9 @@ fn apply_fixes<'p>(
         let applicable = unfixed.extract_if(.., |assessment| assessment.should_apply_fix(assessor.policies));
         let mut applicable: Vec<Finding> = applicable.map(Assessment::into_finding).collect();
         sort_pubsub_buffer_fix_first_after_maxmemory(&mut applicable, fixed);
+        if applicable.is_empty() {
+            applicable = assessor.take_fixes_for_last_bound(resource, &mut unfixed);
+        }
         unfixed.retain(|assessment| assessment.directive_that_makes_finding_relevant().is_some());
         (model.clone(), applicable)
     });
@@ -234,7 +235,8 @@ fn apply_fixes<'p>(
     }
     let mark = write_mark_and_record(assessor.policies, &mut rollout, model.as_ref(), review)?;
     fixed.retain(|finding| !only_restores_owned_values(finding, &rollout.object, &rollout.carried, &mark));
-    let warnings = assessor.warn_of_unmeasured_first_maxmemory(&fixed, &review.request.object);
+    let mut warnings = assessor.warn_of_unmeasured_first_maxmemory(&fixed, &review.request.object);
+    warnings.extend(warn_of_kept_bound(assessor, &review.request.target, &rollout));
     Some(Mutation { fixed, unfixed, warnings, ..Mutation::from_object_to_store(rollout.object) })
 }
 

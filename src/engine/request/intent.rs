@@ -12,7 +12,7 @@ use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::string_in_map;
 use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::patch::ownership::owned::read_field_at_key;
-use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark, Update};
+use crate::patch::ownership::{self, MEMORY_REQUEST_PATH, MarkContent, MarkedObject, ParsedMark, Record, Update};
 use crate::patch::{Entry, Mark, resource};
 
 /// The annotation by which a user has Plimsoll's values removed from a workload, if set to `true`.
@@ -103,7 +103,11 @@ impl Intent {
         }
         let mark_after_takeover = is_taken_over.then(|| {
             let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
-            Arc::new(ParsedMark::from_content(stored.object, content))
+            let mut after = ParsedMark::from_content(stored.object, content);
+            if let Some(record) = Record::from_mark(&after.content) {
+                after.content.record = Some(record.moved_to(stored, after.with_object(stored.object)).to_json());
+            }
+            Arc::new(after)
         });
         Self {
             is_edit,

@@ -22,7 +22,7 @@ use crate::engine::resource::{ComponentModel, expand_components, find_component}
 use crate::engine::validate::small_replicas::{master_lookups, small_replica_lookups};
 use crate::engine::verdict::Hook;
 use crate::kubernetes::{Inventory, Kind, KindRole, Lookup, ObjectRef, Seen, has_cluster_bus_port};
-use crate::patch::ownership::Update;
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, Update};
 use crate::patch::resource::{FieldMark, remove_values_not_owned_in_stored};
 use crate::policy::{Mode, Policies, Target};
 use crate::rules::{Context, Derivation, Door, Lifecycle, Scene};
@@ -127,7 +127,7 @@ impl Review<'_> {
         if self.hook == Hook::Mutate && component.model.has_sentinels_but_too_few_to_survive_losing_one() {
             wanted.extend(OtherWorkloads::read(&component.model.object, self.surroundings).unseen);
         }
-        if self.may_need_limit_range_default() {
+        if self.may_need_limit_range_default() || self.claims_new_limit() {
             wanted.insert(Lookup::All(&Kind::LIMIT_RANGE, request.target.namespace.clone()));
         }
         if self.intent.lowers_request {
@@ -160,6 +160,13 @@ impl Review<'_> {
         let mut objects = self.stored().into_iter().chain([self.received()]);
         !matches!(self.update, Some(Update::Unchanged(_)))
             && objects.any(|object| object.all_mark_entries().has_limit_from_limit_range())
+    }
+
+    /// Returns true for a reinvocation after a patch that gave a limit back. The first call is repeated without that limit.
+    fn claims_new_limit(&self) -> bool {
+        let Some(stored) = self.stored().filter(|_| self.hook == Hook::Mutate) else { return false };
+        let mut claimed = self.received().mark.owned.entries.keys();
+        claimed.any(|key| key.path == MEMORY_LIMIT_PATH && !stored.mark.owned.entries.contains_key(key))
     }
 
     fn has_server_without_password(&self, component: &ComponentModel) -> bool {

@@ -23,13 +23,14 @@ use crate::engine::findings::evaluate::Scope;
 use crate::engine::history::{ComparisonBase, History, LeftoverModel};
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::{Hook, Operation, Request};
+use crate::kubernetes::capacity::is_rolling_out;
 use crate::kubernetes::{Lookup, ObjectRef, Seen, is_being_deleted, json};
 use crate::operators::{
     ResourceOperator, are_equal_ignoring_quantity_format_and_zero_values, find_operator_of_resource,
 };
-use crate::patch::ownership::{MarkedObject, ParsedMark, Update};
+use crate::patch::ownership::{EarlierRevision, MarkedObject, ParsedMark, Record, Update};
 use crate::patch::resource::FieldMark;
-use crate::policy::{FixDestination, Policies, Policy, Target};
+use crate::policy::{FixDestination, Mode, Policies, Policy, Target};
 use crate::rules::Lifecycle;
 use crate::workload::{Reading, Surroundings, Workload};
 
@@ -215,6 +216,21 @@ impl<'a> Review<'a> {
     /// run.
     pub(crate) fn stored(&self) -> Option<MarkedObject<'_>> {
         Some(self.prior_mark.as_ref()?.with_object(self.prior.object.as_ref()?))
+    }
+
+    /// Returns true if the prior workload has an unfinished rollout, or a Pod that is not ready.
+    pub(crate) fn is_rollout_unfinished(&self) -> bool {
+        self.prior.object.as_deref().is_some_and(|stored| is_rolling_out(stored, stored["spec"]["replicas"].as_u64()))
+    }
+
+    /// Finds the revision that the update of a plain workload rolls back to. Under `enforce`, the bound goes back with it
+    /// only if the rollout is unfinished: the Pods that survived then stay, and one that is Pending is freed.
+    pub(crate) fn find_rollback(&self, policies: &Policies) -> Option<EarlierRevision> {
+        let stored = self.stored().filter(|_| self.operator.is_none())?;
+        let mut revision = Record::find_rollback_target(stored, &self.request.object)?;
+        let mode = policies.effective_mode_of_policy(self.policy_of_workload_or_namespace(policies));
+        revision.keeps_bound = mode == Mode::Enforce && !self.is_rollout_unfinished();
+        Some(revision)
     }
 
     /// Returns true if the stored object's mark lists any value. For a new custom resource, the received mark counts

@@ -9,11 +9,12 @@ use super::stored_config::{explain_config_map_changed_since_rollout, explain_hal
 use super::terraform::UnappliedFixes;
 use super::unknown_images::describe_unknown_images;
 use crate::engine::message;
+use crate::engine::message::exception::format_exception_command;
 use crate::engine::message::warning::warn_of_unfixed_finding;
 use crate::engine::notices::list_newly_owned_values;
 use crate::engine::request::review::Review;
 use crate::engine::verdict::{Judged, Verdict};
-use crate::kubernetes::{quote_for_shell, to_printable_line};
+use crate::kubernetes::to_printable_line;
 use crate::operators::find_operator_of_resource;
 use crate::policy::{Action, Policies, Target};
 use crate::rules::{self, Finding, Rank, SameCause, UNKNOWN_FACT};
@@ -50,7 +51,7 @@ pub(super) fn build_verdict(judged: Vec<Judged>, mut warnings: Vec<String>, deni
         let stored_config = explain_denial_after_pruning(review)
             .or_else(|| explain_config_map_changed_since_rollout(policies, review, &judged));
         lines.extend(stored_config.or_else(|| explain_half_applied_helm_release(review, &judged)));
-        lines.extend(format_exception_command(&denied, review, policies));
+        lines.extend(advise_exception(&denied, review, policies));
     }
     Verdict {
         denial: if lines.is_empty() { None } else { Some(lines.join("\n")) },
@@ -85,22 +86,11 @@ pub(super) fn is_caused_by(finding: &Finding, cause: &Finding) -> bool {
 }
 
 /// Returns the last line of a denial: the command that creates an exception for the denied rules.
-fn format_exception_command(denied: &[&Finding], review: &Review, policies: &Policies) -> Option<String> {
+fn advise_exception(denied: &[&Finding], review: &Review, policies: &Policies) -> Option<String> {
     let workload = &denied.first()?.workload;
-    let options: BTreeSet<String> = denied.iter().map(|finding| format!("--rule {}", finding.rule)).collect();
     let policy = review.policy(policies).unwrap_or_else(|| policies.of(&Target::namespace(&workload.namespace)));
-    let (request, ending) = match policy.exceptions.namespaces.first() {
-        Some(exception_namespace) => ("run", format!(" --in {exception_namespace} | kubectl apply -f -")),
-        None => ("allow and apply this exception", String::new()),
-    };
-    Some(to_printable_line(&format!(
-        "To deploy it as it is, ask an administrator to {request}: plimsoll exception create {}/{} -n {} {} --for 7d \
-         --reason TEXT{ending}",
-        workload.kind.to_lowercase(),
-        quote_for_shell(&workload.name),
-        quote_for_shell(&workload.namespace),
-        Vec::from_iter(options).join(" ")
-    )))
+    let command = format_exception_command(workload, denied.iter().map(|finding| finding.rule.as_str()), policy);
+    Some(to_printable_line(&format!("To deploy it as it is, {command}")))
 }
 
 /// Returns the findings that have `action` and that no exception covers.

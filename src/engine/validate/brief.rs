@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::answer::{is_caused_by, select_findings_with_action};
 use super::bad_config_map::predicts_failed_start;
+use super::failed_start::is_proved_failed_start;
 use super::pruned_config_map::name_pruned_config_maps;
 use super::ratchet::PriorFindings;
 use crate::engine::message::warning::{format_brief_warnings, object_name_or_kind, pack_items_into_warnings};
@@ -43,6 +44,7 @@ pub(super) fn format_brief_finding_warnings(
         ))
     });
     let reported = [denied.as_slice(), &warned].concat();
+    warned.retain(|finding| !is_proved_failed_start(review, finding)); // These lead the answer.
     let written = list_newly_owned_values(review.request, &review.marks).entries;
     let command = format_command_to_show_findings(policies, review, denied.is_empty() && !review.is_dry_run);
 

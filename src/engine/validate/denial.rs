@@ -1,6 +1,7 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
+use crate::engine::judge::ignore::{IGNORE_REASON, read_ignored_rule_ids};
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
@@ -12,8 +13,9 @@ use crate::kubernetes::{Pointer, Quantity, to_printable_line};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size;
 use crate::rules::{
-    ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, Lifecycle, MeasuredPeak, SettingGroup,
-    SuggestionTarget, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory, setting_group_of_rule,
+    ADOPT, AdviceOption, AdviceStep, Decision, FIRST_BOUND_RULE, Finding, Fix, IGNORE, Lifecycle, MeasuredPeak,
+    RESTART_RULE, SettingGroup, SuggestionTarget, ViolationRemark, find_evicting_maxmemory_policy, has_no_maxmemory,
+    setting_group_of_rule,
 };
 use crate::workload::{ChartRelease, Container, Workload};
 
@@ -46,8 +48,24 @@ impl DenialFormatter<'_> {
         }
         if finding.rule.as_str() == FIRST_BOUND_RULE {
             lines.extend(self.advise_measuring());
+        } else if finding.rule.as_str() == RESTART_RULE {
+            lines.push(self.advise_accepting_loss());
         }
         lines.iter().map(|line| to_printable_line(line)).collect()
+    }
+
+    /// An annotation that the stored object has too has accepted an earlier change.
+    fn advise_accepting_loss(&self) -> String {
+        let request = self.review.request;
+        let annotation = if read_ignored_rule_ids(&request.object).any(|id| id == RESTART_RULE) {
+            format!("a new text for `{IGNORE_REASON}`")
+        } else {
+            format!("`{IGNORE}: {RESTART_RULE}`")
+        };
+        format!(
+            "  Or: to accept the loss, add {annotation} to this {}'s own annotations, in the same update",
+            request.target.kind
+        )
     }
 
     /// Returns the way to a lower limit for a server that holds less than its maxmemory.

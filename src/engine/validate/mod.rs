@@ -1,6 +1,7 @@
 //! The validating webhook's denials and warnings. A finding gets the policy's action, limited by the mode, the kind of
 //! request and the ratchet.
 
+mod accepted_loss;
 mod action;
 mod answer;
 mod bad_config_map;
@@ -9,6 +10,7 @@ mod caps;
 mod denial;
 mod dry_run;
 mod existing_data;
+mod failed_start;
 mod lower_maxmemory;
 mod missed_mutation;
 mod missed_update;
@@ -32,6 +34,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use self::accepted_loss::waive_accepted_losses;
 use self::action::{action_at_admission, action_for_unfixed_finding, action_if_workload_had_never_run};
 use self::answer::{build_verdict, format_finding_warnings};
 use self::brief::format_brief_finding_warnings;
@@ -49,7 +52,7 @@ use self::ratchet::{PriorFindings, RequestFindings, RolloutHistory, component_at
 use self::recorded_findings::ConfigMapChange;
 use self::requests::replace_memory_request_advice;
 use self::small_replicas::warn_of_small_replicas;
-use self::unbounded::warn_of_unbounded_servers;
+use self::unbounded::{ends_last_bound, warn_of_unbounded_servers};
 use self::unplaced_maxmemory::list_findings_for_unplaced_maxmemory;
 use self::withheld_limit::explain_withheld_limits;
 use super::assess::assessment::Assessment;
@@ -66,12 +69,12 @@ use super::resource::{ComponentModel, Resource, find_component};
 use super::verdict::{Hook, Judged, Verdict};
 use crate::engine::history::History;
 use crate::engine::resize::warn_of_resize_below_adopted_maxmemory;
-use crate::patch::ownership::{self, Record};
+use crate::patch::ownership;
 use crate::policy::{Action, Mode, Policies, Replaces, Target};
 use crate::rules::{Finding, Measurement, rule_adds_maxmemory};
 
 pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
-    let findings = match review.kind {
+    let mut findings = match review.kind {
         RequestKind::Workload | RequestKind::Child | RequestKind::Scale | RequestKind::Resize => {
             collect_workload_findings(policies, review)
         }
@@ -80,6 +83,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         }
         RequestKind::Other => return Verdict::default(),
     };
+    waive_accepted_losses(policies, review, &mut findings.current);
     if review.is_simulation() {
         let mut judged = assign_actions_to_findings(policies, review, findings.current, &findings.prior);
         downgrade_uncertain_dry_run_denials(policies, review, &mut judged);
@@ -235,7 +239,7 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
     assessor.history.old_components = at_rollout.as_ref().map_or(assessor.history.old_components, std::slice::from_ref);
     // Under `replaces: deny`, no memory request in a Pod template is raised anyway, so only the ratchet decides.
     assessor.history.keeps_stored_memory_requests &= policy.replaces != Replaces::Deny || review.operator.is_some();
-    let revision = stored.and_then(|stored| Record::find_rollback_target(stored, &request.object));
+    let revision = review.find_rollback(policies);
     assessor.history.rollback_revision = revision.as_ref();
     let mut assessments = assessor.assess(review.resource());
     // An object that no active rule needs was not looked up, so the user is not warned that it is unknown.
@@ -261,7 +265,10 @@ fn collect_workload_findings<'p>(policies: &'p Policies, review: &Review) -> Req
         assessments.retain(|assessment| assessment.finding.fix.as_ref().is_none_or(|fix| fix.needs.is_none()));
         assessments.splice(..0, unplaced);
     }
-    let prior_findings = collect_prior_findings(policies, review, &assessments);
+    let mut prior_findings = collect_prior_findings(policies, review, &assessments);
+    if !review.is_rollout_unfinished() {
+        prior_findings.inherited.retain(|finding| !ends_last_bound(&assessor, finding));
+    }
     add_withhold_reasons_for_missed_mutation(policies, review, &mut assessments);
     replace_memory_request_advice(review, &prior_findings, &mut assessments);
     explain_withheld_limits(&mut assessments);

@@ -19,11 +19,11 @@ use crate::engine::request::review::Review;
 use crate::engine::request::sender::Client;
 use crate::engine::resource::{ComponentModel, Resource, expand_components};
 use crate::engine::verdict::Operation;
-use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, scalar_to_string};
+use crate::kubernetes::{Kind, Layered, Lookup, ObjectRef, Place, Pointer, scalar_to_string};
 use crate::patch::{Key, ownership};
 use crate::policy::{Policies, Target};
 use crate::rules::maxmemory::size::MAXMEMORY;
-use crate::rules::{Door, Fix, WorkloadBeforeChange};
+use crate::rules::{Door, Fix, RESTART_RULE, WorkloadBeforeChange};
 use crate::workload::{Surroundings, Workload};
 
 /// Returns the findings on the workloads that use a ConfigMap, Service or claim, before and after the request.
@@ -111,7 +111,16 @@ fn add_findings_of_config_map_edit<'a>(
             ComparisonBase::Given(WorkloadBeforeChange::new(&old.model, prior.object, before.inventory));
         let history = History { comparison_base, ..assessor.history };
         let update = Assessor { scope: Scope::ConfigMapUpdate, history, ..*assessor };
-        add_or_replace(&mut findings.current, update.assess(resource));
+        let mut changes = update.assess(resource);
+        // A line that the edit removes has no place of its own.
+        for Assessment { finding, .. } in
+            changes.iter_mut().filter(|change| change.finding.rule.as_str() == RESTART_RULE)
+        {
+            if finding.at.object.kind != "ConfigMap" {
+                finding.at = Place::new(review.request.target.clone(), Pointer::new("/data"));
+            }
+        }
+        add_or_replace(&mut findings.current, changes);
     }
 }
 

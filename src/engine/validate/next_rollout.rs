@@ -54,10 +54,7 @@ pub(crate) fn warn_of_denial_or_fix_at_next_rollout(
         } else {
             "will be denied"
         };
-        // `helm rollback` sends the old ConfigMap first, and a rollback gets only what its revision ran with.
-        let may_be_rollback = review.request.old.is_some() && rules.iter().any(|rule| rule_adds_maxmemory(rule));
-        let fixed = if may_be_rollback { "fixes it, unless it is a rollback" } else { "fixes it" };
-        for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, fixed)] {
+        for (outcome_rules, consequence) in [(&outcome.denied, denied), (&outcome.patched, "fixes it")] {
             let matching: Vec<&str> = rules.iter().copied().filter(|rule| outcome_rules.contains(*rule)).collect();
             if !matching.is_empty() {
                 warnings.push(format!("{}: the next rollout of {kind}/{name} {consequence}", matching.join(", ")));

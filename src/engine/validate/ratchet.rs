@@ -108,8 +108,16 @@ impl<'a> RolloutHistory<'a> {
     /// with the revision's Pod template, because a rollback doesn't excuse a change in the number of replicas.
     pub(crate) fn list_rollback_targets(&self) -> Vec<(Arc<Value>, ComponentModel)> {
         let new = &self.review.request.object;
+        let mut recorded = self.record.list_recorded_settings_for_pod_spec(self.stored, self.review.received());
+        // A revision from before the webhook has no recorded settings, and the way back to it must free a Pending Pod.
+        if recorded.is_empty()
+            && self.review.is_rollout_unfinished()
+            && Record::find_rollback_target(self.stored, new).is_some()
+        {
+            recorded.push(Vec::new());
+        }
         let mut models = Vec::new();
-        for mut settings in self.record.list_recorded_settings_for_pod_spec(self.stored, self.review.received()) {
+        for mut settings in recorded {
             let mut object = self.stored.object.clone();
             let template = json::at(new, "/spec/template").cloned().unwrap_or_default();
             if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {

@@ -1,15 +1,17 @@
-//! The first warnings of an answer, which name each server that is admitted without a maxmemory, or with one that
-//! may override its owner's or not outlast a restart.
+//! The first warnings of an answer. After the servers that can't start, they name each that is admitted without a
+//! maxmemory, or with one that may override its owner's or not outlast a restart.
 
 use super::answer::select_findings_with_action;
+use super::failed_start::warn_of_failed_starts;
 use super::neighbours::inventory_before_request;
 use super::pruned_config_map::describe_risk_after_pruning;
 use super::raised_maxmemory::describe_raise_above_start_value;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
-use crate::engine::adoption::find_adopted_maxmemory;
-use crate::engine::bound::find_maxmemory;
+use crate::engine::adoption::{find_adopted_maxmemory, may_give_pods_maxmemory};
+use crate::engine::assess::assessor::Assessor;
+use crate::engine::bound::{find_maxmemory, find_recorded_maxmemory};
 use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
@@ -18,10 +20,14 @@ use crate::engine::resource::find_component;
 use crate::engine::unread_config::{format_adopt_command, format_arguments, list_overriding_maxmemory};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, string_in_map};
-use crate::patch::ownership::have_same_pod_template;
-use crate::policy::{Action, Mode, Policies, Policy};
+use crate::patch::Key;
+use crate::patch::ownership::{ParsedMark, have_same_pod_template};
+use crate::policy::{Action, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
-use crate::rules::{ADOPT, Finding, SettingGroup, has_no_maxmemory, rule_adds_maxmemory, setting_group_of_rule};
+use crate::rules::{
+    ADOPT, Finding, SettingGroup, has_no_maxmemory, rule_adds_limit, rule_adds_maxmemory, setting_group_of_rule,
+};
+use crate::workload::{Container, Needs, is_known_server_or_sentinel_image};
 
 pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, judged: &[Judged]) -> Vec<String> {
     let policy = review.policy_of_workload_or_namespace(policies);
@@ -33,7 +39,7 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     messages.extend(describe_lost_bounds(policies, policy, review));
     messages.extend(describe_unplaced_maxmemory(policies, policy, review));
     messages.extend(describe_overriding_maxmemory(policies, policy, review));
-    messages.extend(describe_bounds_lost_with_config_map(review));
+    messages.extend(describe_bounds_lost_with_config_map(policies, review));
     messages.extend(describe_new_server_without_limit(review, &warned));
     // Under `warn` the Pods of a new workload are not looked up, so their being unknown is no sign of data.
     let skipped_pods = policies.effective_mode_of_policy(policy) == Mode::Warn && review.prior.may_have_unknown_pods;
@@ -44,7 +50,52 @@ pub(crate) fn warn_of_unbounded_servers(policies: &Policies, review: &Review, ju
     }
     messages.extend(describe_raise_above_start_value(policy, review));
     messages.extend(describe_unknown_images(policies, review));
-    messages.into_iter().flat_map(|clauses| pack_clauses_into_warnings("Plimsoll", clauses)).collect()
+    messages.extend(describe_unread_scripts(review));
+    let unbounded = messages.into_iter().flat_map(|clauses| pack_clauses_into_warnings("Plimsoll", clauses));
+    warn_of_failed_starts(review, &warned).into_iter().chain(unbounded).collect()
+}
+
+/// Returns true if a finding shows that a bounded server loses its bound. That a revision once ran so is then no excuse.
+pub(super) fn ends_last_bound(assessor: &Assessor, finding: &Finding) -> bool {
+    let is_about_bound = rule_adds_limit(&finding.rule)
+        || rule_adds_maxmemory(&finding.rule)
+        || setting_group_of_rule(&finding.rule) == Some(SettingGroup::MaxmemoryValue);
+    let (true, Some(policy), Some(old)) = (is_about_bound, assessor.policy, assessor.history.old_components.first())
+    else {
+        return false;
+    };
+    let is_unread = old.model.containers.iter().any(|old| {
+        old.name == finding.subject && old.config.as_ref().is_none_or(|config| config.maxmemory.is_unknown())
+    });
+    assessor
+        .read_last_bound(&finding.subject)
+        .is_some_and(|last| last.is_complete(policy.derivation.ratio) || (is_unread && last.limit.is_some()))
+}
+
+/// Describes each container of a Redis image that may start a server without a maxmemory, by a script that is too large.
+fn describe_unread_scripts(review: &Review) -> Vec<Vec<String>> {
+    let mut messages = Vec::new();
+    let Some(new) = review.new.first().filter(|_| review.kind == RequestKind::Workload) else { return messages };
+    let is_unread = |container: &&Container| {
+        container.find_unread_source_of_maxmemory() == Some(&Needs::Budget)
+            && is_known_server_or_sentinel_image(&container.image)
+    };
+    for container in new.model.containers.iter().filter(is_unread) {
+        let mut old = review.old.iter().flat_map(|old| &old.model.containers).filter(is_unread);
+        if !old.any(|old| old.name == container.name)
+            && !review.received().mark.owned.entries.contains_key(&Key::directive(&container.name, size::MAXMEMORY))
+        {
+            let name = object_name_or_kind(&review.request.target);
+            messages.push(vec![
+                format!(
+                    "{name} may be unbounded, because the start of container {} is too large to analyse",
+                    container.name
+                ),
+                "set a maxmemory of less than half its limit in its own configuration".to_owned(),
+            ]);
+        }
+    }
+    messages
 }
 
 fn describe_overriding_maxmemory(policies: &Policies, policy: &Policy, review: &Review) -> Vec<Vec<String>> {
@@ -137,7 +188,7 @@ fn describe_lost_bounds(policies: &Policies, policy: &Policy, review: &Review) -
 }
 
 /// Describes each server whose only maxmemory an update takes out of its ConfigMap.
-fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
+fn describe_bounds_lost_with_config_map(policies: &Policies, review: &Review) -> Vec<Vec<String>> {
     let mut messages = Vec::new();
     if review.kind != RequestKind::ConfigMap || review.request.old.is_none() {
         return messages;
@@ -146,8 +197,20 @@ fn describe_bounds_lost_with_config_map(review: &Review) -> Vec<Vec<String>> {
     for related in review.related.iter().filter(|related| related.workload.operator.is_none()) {
         let Some(server) = related.workload.servers().find(|server| has_no_maxmemory(server)) else { continue };
         let before = review.surroundings.with(&inventory).read_workload(&related.object);
-        if find_maxmemory(before.as_deref(), &server.name).is_some() {
-            let workload = &related.workload.object;
+        if find_maxmemory(before.as_deref(), &server.name).is_none() {
+            continue;
+        }
+        let (workload, object) = (&related.workload.object, &*related.object);
+        let (policy, mark) = (policies.of(&Target::workload(&related.workload, object)), ParsedMark::read(object));
+        let (limit, ratio) = (server.memory.limit_bytes(), policy.derivation.ratio);
+        if may_give_pods_maxmemory(policies, policy, object)
+            && find_recorded_maxmemory(mark.with_object(object), &server.name, limit, ratio).is_some()
+        {
+            messages.push(vec![
+                format!("{} loses its maxmemory if a container restarts in its present Pod", workload.name),
+                "each new Pod gets one from Plimsoll".to_owned(),
+            ]);
+        } else {
             messages.push(vec![
                 format!("{} loses its maxmemory at its next restart, unless a rollout gives it one", workload.name),
                 format!("then bound it again with {}", format_adopt_command(workload)),

@@ -10,7 +10,7 @@ use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::kubernetes::{array_at, text_at};
-use crate::patch::ownership::{Record, have_same_pod_template};
+use crate::patch::ownership::have_same_pod_template;
 use crate::patch::{self, Entry, Key};
 use crate::policy::{Mode, Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -40,8 +40,8 @@ pub(super) fn list_findings_for_unplaced_maxmemory<'p>(
     }
     for unplaced in list_unplaced_maxmemory(policies, policy, review) {
         let (Some(container), Some(new)) = (unplaced.container, review.new.first()) else { continue };
-        // A rollback returns what ran before, and a missing ConfigMap may still bring a place or a value.
-        if review.stored().is_some_and(|stored| Record::find_rollback_target(stored, object).is_some())
+        // A rollback must free a stuck rollout, and a missing ConfigMap may still bring a place or a value.
+        if review.find_rollback(policies).is_some_and(|revision| !revision.keeps_bound)
             || container.find_unread_source_of_maxmemory().is_some_and(Needs::is_object)
         {
             continue;

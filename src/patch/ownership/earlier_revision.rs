@@ -24,6 +24,8 @@ pub(crate) struct EarlierRevision {
     pub(crate) mark: Mark,
     /// The directives that the revision's Pods read from other objects, such as a ConfigMap; `None` if unknown.
     pub(super) external_directives: Option<Vec<Key>>,
+    /// True if the rollback takes no value away that this revision lacked. The record doesn't store it.
+    pub(crate) keeps_bound: bool,
 }
 
 impl EarlierRevision {
@@ -32,7 +34,7 @@ impl EarlierRevision {
         let TemplateDigests { template, pod_spec: pod } = TemplateDigests::from_marked_object(stored);
         let mut mark = stored.mark.owned.clone();
         mark.entries.retain(|key, entry| entry.is_directive() || key.is_request_or_limit());
-        Self { template_digest: template, pod_spec_digest: pod, mark, external_directives: None }
+        Self { template_digest: template, pod_spec_digest: pod, mark, external_directives: None, keeps_bound: false }
     }
 
     pub(super) fn parse(value: &Value) -> Option<Self> {
@@ -46,6 +48,7 @@ impl EarlierRevision {
             pod_spec_digest: text("pod")?,
             mark: Mark { entries },
             external_directives: configured,
+            keeps_bound: false,
         })
     }
 
@@ -90,6 +93,11 @@ impl EarlierRevision {
             }
         }
         with_same_pod_spec
+    }
+
+    /// Returns true if a rollback to this revision gives up the value at `key`.
+    pub(crate) fn gives_up(&self, key: &Key) -> bool {
+        !self.keeps_bound && self.ran_without_setting(key)
     }
 
     /// Returns true if neither Plimsoll nor another object set `key` in this revision. `key` names a directive or limit

@@ -190,6 +190,11 @@ impl Entry {
         size::parse_redis_size(set)
     }
 
+    /// Returns the value of a memory request or limit in bytes.
+    pub(crate) fn amount_bytes(&self) -> Option<u64> {
+        parse_quantity(&self.set)?.bytes()
+    }
+
     /// Returns the memory limit from which the directive's value was computed, in bytes.
     #[must_use]
     pub fn limit_bytes(&self) -> Option<u64> {

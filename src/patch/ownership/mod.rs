@@ -14,6 +14,7 @@ pub(crate) mod owned;
 pub(super) mod probe_argument;
 pub(crate) mod receipt;
 mod record;
+pub(crate) mod rename;
 pub(crate) mod report;
 mod restore_fields;
 mod restore_originals;

@@ -21,7 +21,7 @@ use super::marked::MarkedObject;
 use super::template_digests::TemplateDigests;
 use crate::kubernetes::{array_at, text_at};
 use crate::patch::delivery::env::hide_password_in_original;
-use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::workload::ExternalSetting;
 
 /// The maximum number of recorded revisions, which equals the Kubernetes default of `revisionHistoryLimit`.
@@ -196,6 +196,33 @@ impl Record {
         let newest = self.revisions.first().filter(|newest| !newest.external_settings.is_empty())?;
         (TemplateDigests::from_marked_object(stored).template == self.template_digest)
             .then_some(&newest.external_settings)
+    }
+
+    /// Returns the maxmemory that a container read from another object at the last rollout that Plimsoll saw.
+    pub(crate) fn find_maxmemory(&self, container: &str) -> Option<u64> {
+        let mut settings = self.revisions.first()?.external_settings.iter();
+        let setting = settings.find(|setting| setting.container == container && setting.name == MAXMEMORY)?;
+        size::parse_redis_size(setting.value.as_deref()?)
+    }
+
+    /// Moves the newest rollout from `stored` to `same`, whose Pods are alike but whose digests differ, as when a value
+    /// changes its owner.
+    pub(crate) fn moved_to(mut self, stored: MarkedObject, same: MarkedObject) -> Self {
+        if TemplateDigests::from_marked_object(stored).template == self.template_digest {
+            let TemplateDigests { template, pod_spec } = TemplateDigests::from_marked_object(same);
+            self.template_digest = template;
+            if let Some(newest) = self.revisions.first_mut() {
+                newest.pod_spec_digest = pod_spec;
+            }
+        }
+        self
+    }
+
+    pub(super) fn rename_container(&mut self, from: &str, to: &str) {
+        let settings = self.revisions.iter_mut().take(1).flat_map(|newest| &mut newest.external_settings);
+        for setting in settings.filter(|setting| setting.container == from) {
+            to.clone_into(&mut setting.container);
+        }
     }
 
     fn external_settings_for_pod_digest(&self, pod_digest: String) -> impl Iterator<Item = &[ExternalSetting]> {

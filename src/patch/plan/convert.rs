@@ -31,6 +31,13 @@ pub(crate) fn has_expanded_plan(object: &Value) -> bool {
     json::at(object, EXPANDED_PLAN_FIELD).is_some()
 }
 
+/// Makes a workload whose plan is expanded get a new plan, even if its Pod template stays the same.
+pub(crate) fn forget_plan_annotations(object: &mut Value) {
+    if let Some(annotations) = object.pointer_mut(EXPANDED_PLAN_FIELD) {
+        *annotations = true.into();
+    }
+}
+
 /// Returns a workload as its Pods run: the values of its plan are written into the Pod template and listed in the mark.
 pub(crate) fn expand_plan_if_present(object: &Arc<Value>) -> Arc<Value> {
     if has_plan(object) { Arc::new(expand_plan_into_pod_template(Value::clone(object))) } else { Arc::clone(object) }

@@ -13,7 +13,7 @@ mod missed;
 mod pod;
 
 pub(crate) use self::convert::{
-    expand_plan_if_present, has_expanded_plan, has_plan, move_owned_values_into_new_plan,
+    expand_plan_if_present, forget_plan_annotations, has_expanded_plan, has_plan, move_owned_values_into_new_plan,
     move_owned_values_into_previous_plan, store_as_plan_if_expanded, with_plan_copied_from, without_expanded_plan_flag,
     without_expanded_plan_values, without_plan,
 };

@@ -1,22 +1,25 @@
 //! A change after which a server no longer loads or saves its files.
 
-use crate::kubernetes::{Place, Pointer, may_be_same_namespace};
-use crate::purpose::Purpose;
+use crate::kubernetes::{Place, Pointer, array_at, may_be_same_namespace};
+use crate::purpose::{KnownPurpose, Purpose};
 use crate::rules::define::door::Door;
 use crate::rules::define::info::{Doors, FixSafety, Strongest};
-use crate::rules::define::profile::{Profiles, WARN};
+use crate::rules::define::profile::{DENY, Profiles, WARN};
 use crate::rules::define::registry::rule;
 use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::Finding;
 use crate::rules::finding::consent::{RESTART_RULE, advise_annotation};
 use crate::rules::finding::fix::{Fix, Severity};
+use crate::rules::maxmemory::existing_data::{has_lasting_volume, has_no_maxmemory};
+use crate::rules::maxmemory::measurement::Measurement;
+use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::scene::before::ChangeHarm;
 use crate::rules::scene::transition::{DeployTool, PodReplacement, Teardown};
 use crate::rules::scene::{
     AllPodsStopCause, ClaimDeletion, DataLocation, DeletionCause, DurableVolume, PredictedDataOutcome, RemovalCause,
-    Scene, ServerChange, StartVariant,
+    Scene, ServerChange, StartVariant, find_evicting_maxmemory_policy,
 };
-use crate::workload::Persistence;
+use crate::workload::{Container, Persistence};
 
 rule! {
     /// A change leaves the server's data behind
@@ -24,6 +27,11 @@ rule! {
     /// ## What it checks
     /// The rule reports a change after which a server no longer loads or saves its files on a persistent volume. The cause may be
     /// another claim, volume, `subPath`, mount, `dir` or file name, or persistence that is switched off.
+    ///
+    /// The webhook refuses such an update only for a declared queue or store that keeps its volume. It also refuses one that newly
+    /// lets such a server evict keys. A rollback and a move to another volume get a warning. To accept the loss, add
+    /// `plimsoll.dev/ignore: data-left-behind` in the same update, to the workload or the ConfigMap that you change. A ConfigMap
+    /// has no revisions, so its rollback needs the annotation too.
     ///
     /// `check --before` also reports these changes:
     ///
@@ -78,8 +86,10 @@ rule! {
         group: "changes",
         severity: Severity::High,
         fix: FixSafety::Display,
-        profiles: Profiles::all(WARN),
-        doors: Doors { admission: Strongest::Warn, ..Doors::ADMISSION },
+        profiles: Profiles::all(WARN).production(DENY),
+        doors: Doors::ADMISSION,
+        at_config_map: Strongest::Deny,
+        is_essential: true,
         change_harm: Some(ChangeHarm::Other),
         is_about_durability: true,
         loses_data: Some(Severity::Medium),
@@ -89,13 +99,79 @@ rule! {
 impl SceneRule for DataLeftBehind {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         for succession in scene.list_server_changes() {
-            findings.extend(
-                check_server_keeps_data(scene, &succession)
-                    .or_else(|| check_restart_keeps_data(scene, &succession))
-                    .or_else(|| check_inferred_queue_keeps_aof(scene, &succession)),
-            );
+            let loss = check_server_keeps_data(scene, &succession)
+                .or_else(|| check_restart_keeps_data(scene, &succession))
+                .or_else(|| check_inferred_queue_keeps_aof(scene, &succession));
+            match loss {
+                Some(mut finding) => {
+                    finding.is_never_denied = !is_loss_on_same_volume(scene, &succession);
+                    findings.push(finding);
+                }
+                None => findings.extend(check_server_evicts_as_before(scene, &succession)),
+            }
         }
     }
+}
+
+/// Returns true if a declared queue or store keeps its volume, but no longer saves or loads its files there. Another
+/// volume may hold a copy.
+fn is_loss_on_same_volume(scene: &Scene, succession: &ServerChange) -> bool {
+    scene.purpose().is_some_and(KnownPurpose::is_declared_queue_or_store)
+        && match &succession.data_outcome {
+            PredictedDataOutcome::LeftBehind { from, to } => {
+                let keeps_volume =
+                    to.as_ref().map_or_else(|| keeps_old_mount(scene, succession), |to| from.is_on_same_volume_as(to));
+                keeps_volume && scene.workload_relocation().is_none()
+            }
+            PredictedDataOutcome::FileRenamed(..)
+            | PredictedDataOutcome::AofIgnored(_)
+            | PredictedDataOutcome::NoLongerSaved(_) => true,
+            _ => false,
+        }
+}
+
+/// Returns true if the new server still mounts the old one's volume, although its folder is known to be on none that lasts.
+fn keeps_old_mount(scene: &Scene, succession: &ServerChange) -> bool {
+    let old_volume = succession.old.storage.as_ref().and_then(|storage| storage.volume.value());
+    old_volume.zip(succession.new).is_some_and(|(volume, new)| {
+        let mut mounts = array_at(scene.container_json(new), "/volumeMounts").iter();
+        !has_lasting_volume(new) && mounts.any(|mount| mount["name"] == volume.name.as_str())
+    })
+}
+
+/// Reports an update that lets a declared queue or store evict keys. In files, `eviction-drops-data` is a new finding then.
+fn check_server_evicts_as_before(scene: &Scene, succession: &ServerChange) -> Option<Finding> {
+    let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
+    let (old, new) = (succession.old, succession.new?);
+    let policy = find_evicting_maxmemory_policy(new)?;
+    if scene.context().door != Door::Admission
+        || has_no_maxmemory(new)
+        || scene.workload().is_permanent_replica_of_other_workload(new)
+        || old.config.as_ref()?.maxmemory_policy.is_unknown()
+    {
+        return None;
+    }
+    let had_policy = find_evicting_maxmemory_policy(old).is_some();
+    if had_policy && !is_first_own_maxmemory(scene, old, new) {
+        return None;
+    }
+    let message = format!("this {purpose} begins to evict keys when it is full, and no client sees an error");
+    let mut finding = DataLeftBehind::finding(scene.workload(), &new.name, policy.origin.clone(), message)
+        .with_fix(Fix::display("set `maxmemory-policy noeviction`"));
+    finding.needs_consent = had_policy;
+    Some(finding)
+}
+
+/// Returns true if the owner writes a maxmemory into the Pod template of a server that has had none from anybody.
+fn is_first_own_maxmemory(scene: &Scene, old: &Container, new: &Container) -> bool {
+    let setting = new.config.as_ref().and_then(|config| config.maxmemory.value());
+    let is_adopted =
+        scene.scene_before_change().is_some_and(|before| Measurement::read_if_adopted(before.object()).is_some());
+    has_no_maxmemory(old)
+        && !is_adopted
+        && scene.custom_resource_kind().is_none()
+        && !scene.context().owned.contains(&new.name, MAXMEMORY)
+        && setting.is_some_and(|setting| setting.origin.object == scene.workload().object)
 }
 
 fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<Finding> {

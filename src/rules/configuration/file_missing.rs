@@ -14,7 +14,7 @@ use crate::rules::define::rule::SceneRule;
 use crate::rules::finding::fault::OutageCause;
 use crate::rules::finding::fix::{Fix, Severity};
 use crate::rules::finding::{Finding, ViolationMessage};
-use crate::rules::scene::{Scene, StartVariant};
+use crate::rules::scene::Scene;
 use crate::workload::{AbsenceReason, MissingFile, NeededBy, find_first_missing_file_per_container};
 
 rule! {
@@ -34,7 +34,8 @@ rule! {
     /// of the images `redis` and `valkey/valkey`, and of some folders of the hardened images. It reports nothing about claims and other
     /// images, about files that a script or hook may create, or about Pods that an operator or an injecting webhook completes.
     ///
-    /// Of a workload, the webhook checks only the configuration file and its includes. It only warns in these cases:
+    /// The webhook refuses a workload only for its configuration file and its includes, and names the rest in its first warning. It
+    /// also only warns in these cases:
     ///
     /// - An update depends on what a ConfigMap holds, which the same apply may still change.
     /// - An optional or projected ConfigMap lacks the key.
@@ -81,16 +82,12 @@ impl SceneRule for FileMissing {
     fn check(&self, scene: &Scene, findings: &mut Vec<Finding>) {
         let workload = scene.workload();
         let is_admission = scene.context().door == Door::Admission;
-        // The search simulates the Pod again, which the webhook spares a server whose files were all read.
-        let mut variants = workload.redis_containers().flat_map(StartVariant::list_for_container);
-        if !scene.is_pod_template_complete() || (is_admission && !variants.any(StartVariant::has_unread_config_file)) {
+        if !scene.is_pod_template_complete() {
             return;
         }
         for file in find_first_missing_file_per_container(workload, scene.object(), scene.surroundings()) {
-            if is_admission && !is_config_file_that_stops_server(&file) {
-                continue;
-            }
-            let is_never_denied = is_admission && !is_proved_by_request(scene, &file);
+            let is_never_denied =
+                is_admission && !(is_config_file_that_stops_server(&file) && is_proved_by_request(scene, &file));
             let message = ViolationMessage::with_container_label(&file.container, format_missing_file_message(&file));
             let fix = Fix::display(advice_for_missing_file(&file));
             let quoted = Some(file.path).filter(|path| path.starts_with('/'));

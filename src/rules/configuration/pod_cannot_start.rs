@@ -29,7 +29,7 @@ rule! {
     ///   not checked.
     ///
     /// The rule skips an object that Plimsoll can't read, and one that a controller may fill.
-    /// [Secrets](../reference/input.md#secrets) count only among files.
+    /// [Secrets](../reference/input.md#secrets) count only among files. The webhook checks only the mounts and `sysctl`.
     ///
     /// ## Why it matters
     /// The workload makes no Pod, or its Pod waits in `CreateContainerConfigError` or `ContainerCreating`. When a StatefulSet is
@@ -62,7 +62,8 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        doors: Doors::FILES_AND_CLUSTER,
+        doors: Doors::WARN_AT_ADMISSION,
+        is_partial_at_admission: true,
         harm: Some(Harm::FailedStart),
     }
 }
@@ -231,6 +232,10 @@ fn check_unprivileged_sysctl_init_container(scene: &Scene) -> Option<Finding> {
 }
 
 fn check_pod_security_admission(scene: &Scene) -> Option<Finding> {
+    // The API server gives this warning itself.
+    if scene.context().door == Door::Admission {
+        return None;
+    }
     let refusal = scene.find_pod_security_refusal()?;
     let message = format!(
         "the namespace enforces the Pod Security level {}, which the Pod breaks, so no Pod is created",

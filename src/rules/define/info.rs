@@ -92,7 +92,6 @@ pub struct RuleInfo {
     pub(crate) with_first_limit: Option<fn(GivenMemory) -> Arc<dyn ConfiguredRule>>,
     /// True if the rule's findings mean that a server can't work or that its memory is unbounded. The profile `bounded`
     /// denies only the findings of such rules.
-    #[cfg_attr(not(test), expect(dead_code, reason = "`make bless` writes the profile from it"))]
     pub(crate) is_essential: bool,
     /// True if admission reports only the findings that one request proves, and files can show more.
     pub(crate) is_partial_at_admission: bool,

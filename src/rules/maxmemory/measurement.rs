@@ -53,11 +53,14 @@ pub(crate) struct MeasuredPeak {
     time: Timestamp,
     /// For each container, the bytes of its fullest Pod.
     bytes: BTreeMap<String, u64>,
+    /// For each container, the maxmemory that it ran with from a ConfigMap. It counts at any age.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) maxmemory: BTreeMap<String, u64>,
 }
 
 impl MeasuredPeak {
-    pub(crate) fn new(time: Timestamp, bytes: BTreeMap<String, u64>) -> Self {
-        Self { time: Timestamp::from_second(time.as_second()).unwrap_or(time), bytes }
+    pub(crate) fn new(time: Timestamp, bytes: BTreeMap<String, u64>, maxmemory: BTreeMap<String, u64>) -> Self {
+        Self { time: Timestamp::from_second(time.as_second()).unwrap_or(time), bytes, maxmemory }
     }
 
     pub(crate) fn read(object: &Value) -> Option<Self> {
@@ -144,6 +147,22 @@ impl Measurement {
         }
     }
 
+    /// Renames a container in the annotation of `object`, if that has one.
+    pub(crate) fn rename_container_in(object: &mut Value, from: &str, to: &str) {
+        let Some(mut measurement) = Self::parse_annotation(object) else { return };
+        let mut sizes = vec![&mut measurement.data, &mut measurement.earlier, &mut measurement.limits];
+        sizes.extend(measurement.peak.iter_mut().flat_map(|peak| [&mut peak.bytes, &mut peak.maxmemory]));
+        for by_container in sizes {
+            if let Some(bytes) = by_container.remove(from) {
+                by_container.insert(to.to_owned(), bytes);
+            }
+        }
+        for set in measurement.set.iter_mut().filter(|set| set.container == from) {
+            to.clone_into(&mut set.container);
+        }
+        object["metadata"]["annotations"][MEASURED_ANNOTATION] = measurement.to_annotation().into();
+    }
+
     pub(crate) fn to_annotation(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
     }
@@ -178,7 +197,7 @@ mod tests {
     fn a_peak_is_no_adoption_and_lasts_an_hour() {
         let time = Timestamp::from_second(DAY).unwrap();
         let mut measurement = Measurement::new(time);
-        measurement.peak = Some(MeasuredPeak::new(time, BTreeMap::from([("redis".to_owned(), 1)])));
+        measurement.peak = Some(MeasuredPeak::new(time, BTreeMap::from([("redis".to_owned(), 1)]), BTreeMap::new()));
         let annotations = serde_json::json!({ADOPT: "true", MEASURED_ANNOTATION: measurement.to_annotation()});
         let object = serde_json::json!({"metadata": {"annotations": annotations}});
         assert_eq!(Measurement::read_if_adopted(&object), None);

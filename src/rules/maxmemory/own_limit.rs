@@ -13,7 +13,7 @@ use crate::rules::define::context::{Context, Lifecycle};
 use crate::rules::define::door::Door;
 use crate::rules::finding::consent::has_dormant_eviction_policy;
 use crate::rules::scene::{Scene, THOROUGH_SEARCH_LIMIT};
-use crate::workload::{Container, Fact, Volume, Workload, split_repository_and_tag};
+use crate::workload::{Container, Fact, FactName, Volume, Workload, split_repository_and_tag};
 
 const DATA_FILES: [&str; 3] = [".rdb", ".aof", "appendonlydir"];
 /// The programs by which an init container prepares an empty folder.
@@ -31,6 +31,8 @@ pub(crate) enum OwnLimitReason {
     /// The name of the init container that may put data into the server's folder.
     Restore(String),
     WakesEviction,
+    /// A missing maxmemory is only assumed, so nothing refuses the server for it.
+    NoPlaceForMaxmemory,
 }
 
 impl fmt::Display for OwnLimitReason {
@@ -40,6 +42,7 @@ impl fmt::Display for OwnLimitReason {
             Self::MasterTooLarge { name, .. } => write!(formatter, "its master {name} may hold more data"),
             Self::Restore(name) => write!(formatter, "init container {name} may restore data of unknown size"),
             Self::WakesEviction => formatter.write_str("its maxmemory-policy would begin to evict keys at that size"),
+            Self::NoPlaceForMaxmemory => formatter.write_str("Plimsoll can't add a maxmemory to its start script"),
         }
     }
 }
@@ -51,6 +54,11 @@ pub(crate) fn find_own_limit_reason(scene: &Scene, server: &Container, limit: u6
     }
     if let Some(name) = find_restoring_init_container(scene, server) {
         return Some(OwnLimitReason::Restore(name.to_owned()));
+    }
+    let is_assumed =
+        scene.workload().list_assumed_facts().any(|assumed| assumed.unknown.fact == FactName::MaxmemoryBytes);
+    if is_assumed && server.is_server_lacking_maxmemory_and_delivery() {
+        return Some(OwnLimitReason::NoPlaceForMaxmemory);
     }
     // A queue or a store gets no maxmemory that evicts, whatever its limit, and so needs other advice.
     let is_settled_by_purpose = scene.purpose().is_some_and(KnownPurpose::is_cache_by_declaration_or_labels)

@@ -1,6 +1,7 @@
 //! The memory limits that a server's manifest does not give: the default memory, and the size of an adoption.
 
 use crate::rules::define::context::Context;
+use crate::rules::define::door::Door;
 use crate::rules::maxmemory::size;
 use crate::rules::scene::Scene;
 use crate::rules::{Lifecycle, Measurement};
@@ -24,12 +25,9 @@ pub(crate) fn choose_default_memory_limit(scene: &Scene, server: &Container) -> 
     if context.owned.contains(&server.name, LIMIT_PATH) || context.owned.is_waiting(&server.name, LIMIT_PATH) {
         let before = scene.find_server_before_update(server)?;
         // A limit that was copied from the user's request is dropped when the user removes that request.
-        let had_own_request = before.memory.request.is_some() && !context.owned.contains(&server.name, REQUEST_PATH);
-        return if had_own_request && scene.default_memory_limit().is_none() {
-            None
-        } else {
-            before.memory.limit_bytes()
-        };
+        let is_copied = before.memory.request.as_ref().map(|request| request.bytes) == before.memory.limit_bytes()
+            && !context.owned.contains(&server.name, REQUEST_PATH);
+        return if is_copied && scene.default_memory_limit().is_none() { None } else { before.memory.limit_bytes() };
     }
     scene.default_memory_limit()?;
     scene.find_server_in_deleted_workload(server)?.memory.limit_bytes()
@@ -50,6 +48,18 @@ pub(crate) fn find_adopted_limit(scene: &Scene, server: &Container) -> Option<u6
     }
     let recorded = Measurement::read_if_adopted(scene.object())?.limits.get(&server.name).copied();
     recorded.filter(|limit| *limit < IMPLAUSIBLE_LIMIT_BYTES)
+}
+
+/// Returns true if a server's request says nothing about its size, because it may have grown without any bound. Files don't
+/// show whether a server has run.
+pub(crate) fn may_hold_more_than_request(scene: &Scene, server: &Container) -> bool {
+    let context = scene.context();
+    context.lifecycle == Lifecycle::MayHoldData
+        && context.door != Door::Files
+        && !context.owned.contains(&server.name, LIMIT_PATH)
+        && !context.owned.is_waiting(&server.name, LIMIT_PATH)
+        && scene.find_server_in_deleted_workload(server).is_none()
+        && find_adopted_limit(scene, server).is_none()
 }
 
 pub(crate) fn memory_limit_before_update(context: &Context, server: &Container) -> Option<u64> {

@@ -22,6 +22,7 @@ use crate::rules::finding::{ConfigLoadEffect, Finding, ViolationMessage};
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size;
+use crate::rules::maxmemory::unwritten_limit::may_hold_more_than_request;
 use crate::rules::scene::Scene;
 use crate::workload::{Container, Fact, FactName, Topology, Workload, Wrong};
 
@@ -60,8 +61,8 @@ rule! {
     ///
     /// ## Fix safety
     /// The fix writes that value, in whole MiB, where it takes effect. This is safe for a new workload. It is unsafe for a running
-    /// server, which may then evict keys or refuse writes. A running server gets it only if Plimsoll set its maxmemory before, or
-    /// if the policy's `spec.maxmemory.existing` allows it. A rollback gets the maxmemory that its revision ran with.
+    /// server, which may then evict keys or refuse writes. A running server gets it only if it has had a maxmemory before, or
+    /// if the policy's `spec.maxmemory.existing` allows it.
     ///
     /// A server whose configuration can't be read gets no finding and no fix. The exception is a new Valkey of the official image
     /// whose only unread source is `VALKEY_EXTRA_FLAGS`. The webhook writes its maxmemory into `args`, so one in that variable wins.
@@ -201,8 +202,9 @@ fn describe_outdated_owned_maxmemory(context: &Context, server: &Container) -> O
 fn suggest_derived_maxmemory(scene: &Scene, server: &Container) -> Fix {
     let (context, workload) = (scene.context(), scene.workload());
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
-        let request =
-            server.memory.request.as_ref().filter(|request| context.derivation.maxmemory(request.bytes).is_some());
+        let request = server.memory.request.as_ref().filter(|request| {
+            context.derivation.maxmemory(request.bytes).is_some() && !may_hold_more_than_request(scene, server)
+        });
         let example = request.map_or_else(
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),

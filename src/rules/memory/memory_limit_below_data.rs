@@ -31,7 +31,10 @@ rule! {
     /// passes if 1.1 x the old maxmemory + 12 MiB fits the new limit, or if the old maxmemory is no more than the policy would
     /// set for that limit.
     ///
-    /// It also passes if `plimsoll adopt --apply` has measured the servers within the last hour, and their peak fits both the new
+    /// For a declared queue or store, the rule also reports any lower limit that lowers Plimsoll's maxmemory, once the last rollout
+    /// has finished and every Pod is ready.
+    ///
+    /// Either update passes if `plimsoll adopt --apply` has measured the servers within the last hour, and their peak fits both the new
     /// maxmemory and the new limit. The webhook reads that measurement from the stored workload, so it covers a rollback too.
     ///
     /// In these cases the finding is medium, and no profile denies it:
@@ -135,7 +138,11 @@ impl SceneRule for MemoryLimitBelowData {
             return;
         }
         for server in scene.workload().servers() {
-            findings.extend(check_new_limit_fits_data(scene, server).or_else(|| check_first_bound(scene, server)));
+            findings.extend(
+                check_new_limit_fits_data(scene, server)
+                    .or_else(|| check_lower_maxmemory_holds_data(scene, server))
+                    .or_else(|| check_first_bound(scene, server)),
+            );
         }
     }
 }
@@ -212,6 +219,36 @@ fn does_data_fit(scene: &Scene, server: &Container, data: u64, limit: u64) -> bo
         _ => data,
     };
     bytes <= fitting || memory_needed_without_fork(bytes) <= limit
+}
+
+/// Reports a lower limit under which Plimsoll's own maxmemory may fall below the data of a declared queue or store.
+fn check_lower_maxmemory_holds_data(scene: &Scene, server: &Container) -> Option<Finding> {
+    let purpose = scene.purpose().filter(|purpose| purpose.is_declared_queue_or_store())?.value;
+    let (context, old_server) = (scene.context(), scene.find_server_before_update(server)?);
+    let read_maxmemory = |server: &Container| Some(server.config.as_ref()?.maxmemory.value()?.value);
+    let (old, new) = (read_maxmemory(old_server)?, read_maxmemory(server)?);
+    let (old_limit, limit) = (old_server.memory.most_bytes()?, server.memory.most_bytes()?);
+    if context.door != Door::Admission
+        || scene.custom_resource_kind().is_some()
+        || !context.owned.contains(&server.name, size::MAXMEMORY)
+        || limit >= old_limit
+        || context.peaks.get(&server.name).map_or(old, |peak| old.min(*peak)) <= new
+        || scene.is_rolling_out()
+        || !loads_data_at_startup(scene, old_server, server)
+    {
+        return None;
+    }
+    let message = format!(
+        "this {purpose} may hold {}, but the limit {} lowers its maxmemory to {}, so it would evict keys or refuse writes",
+        size::format_redis_size(old),
+        size::format_quantity(limit),
+        size::format_redis_size(new)
+    );
+    let message = ViolationMessage::with_container_label(&server.name, message);
+    let advice = format!("keep the limit {} in the manifest or the Helm values", Quantity::of_bytes(old_limit));
+    let finding =
+        MemoryLimitBelowData::finding(scene.workload(), &server.name, locate_memory_limit(scene, server), message);
+    Some(finding.with_fix(Fix::display(&advice)).with_gap_to_allowed_value(fraction_of(old - new, old)))
 }
 
 fn check_newly_added_memory_limit(

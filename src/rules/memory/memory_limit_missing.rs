@@ -14,6 +14,7 @@ use crate::rules::advice::resize::list_resize_edits;
 use crate::rules::advice::step::AdviceStep;
 use crate::rules::define::configured::ConfiguredRule;
 use crate::rules::define::context::{Context, Lifecycle};
+use crate::rules::define::door::Door;
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::{FixSafety, GivenMemory, SettingGroup, Stage};
 use crate::rules::define::live_check::estimate_limit_from_used_memory;
@@ -31,10 +32,12 @@ use crate::rules::maxmemory::own_limit::{OwnLimitReason, find_own_limit_reason};
 use crate::rules::maxmemory::size;
 use crate::rules::maxmemory::unwritten_limit::{
     IMPLAUSIBLE_LIMIT_BYTES, LIMIT_PATH, choose_default_memory_limit, choose_floor, find_adopted_limit,
-    memory_limit_before_update,
+    may_hold_more_than_request, memory_limit_before_update,
 };
 use crate::rules::scene::Scene;
-use crate::workload::{Container, Needs, Persistence, Role, Storage, Workload, has_sign_of_server};
+use crate::workload::{
+    Container, Needs, Persistence, Role, Storage, Workload, has_sign_of_server, is_known_server_or_sentinel_image,
+};
 
 /// The parameters, as a `RedisPolicy` writes them.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -70,7 +73,8 @@ rule! {
     /// ## What it checks
     /// The rule reports a Redis server whose container has no `resources.limits.memory`. A memory limit of the whole Pod
     /// (`spec.resources`) passes, and so does a default from a LimitRange of the namespace. It also reports a container that
-    /// looks like a server, but whose image is unknown.
+    /// looks like a server but whose image is unknown, and one with a Redis image whose start script can't be read. The latter passes
+    /// as an init container or beside a known server, and is not refused if it already runs without a limit.
     ///
     /// ## Why it matters
     /// Without a limit Redis grows until the node runs out of memory, and the kernel then picks a victim among all Pods
@@ -99,7 +103,10 @@ rule! {
     /// This is safe for a new workload. It is unsafe for a running server, which may already use more than its request, and would
     /// be killed by its first limit. So `plimsoll adopt` measures the data and records a limit, which the next rollout writes.
     /// `audit --live` advises the same size. If the server may have grown since, as after a restart of its container, the rollout
-    /// writes no limit, and its first warning says how to measure again.
+    /// writes no limit, and its first warning says how to measure again. Without a measurement, neither the webhook nor the audit
+    /// advises the request as a limit.
+    ///
+    /// A bounded server whose update removes its limit [gets one back](../reference/updates.md#a-bounded-server-stays-bounded).
     ///
     /// The fix is manual if maxmemory is unknown, if the limit would be below 32 MiB, or if the whole Pod has a memory request
     /// and a second server or Sentinel. A lone server gets at least what the Pod's request leaves it, and that request is raised if it
@@ -109,6 +116,7 @@ rule! {
     ///
     /// - a replica whose master is an IP address, is outside its namespace, or may hold more than the limit;
     /// - a server whose init container may restore data;
+    /// - a server whose start script seems to set no maxmemory, and leaves no place for one;
     /// - a server that has an eviction policy and no maxmemory, unless it is a cache.
     ///
     /// `fix --memory` writes a size that you name.
@@ -180,16 +188,22 @@ impl MemoryLimitMissing {
             }
             findings.push(finding);
         }
-        for container in &workload.containers {
-            if is_likely_server_of_unknown_image(scene, container) && lacks_limit(context, container) {
-                let message = "looks like a Redis server of an unknown image, and has no memory limit";
-                let message = ViolationMessage::with_container_as_subject(&container.name, message);
-                let amount =
-                    format!("{}, and above any maxmemory that it has", context.derivation.describe_recommended_limit());
-                let mut finding = Self::report(workload, container, message, advise_choosing_limit(amount, None));
-                finding.needs_own_limit = true;
-                findings.push(finding);
-            }
+        for container in workload.containers.iter().filter(|container| lacks_limit(context, container)) {
+            let has_unread_script = has_redis_image_and_unread_script(scene, container);
+            let message = if has_unread_script {
+                "has a Redis image and a start that Plimsoll can't read, and no memory limit"
+            } else if is_likely_server_of_unknown_image(scene, container) {
+                "looks like a Redis server of an unknown image, and has no memory limit"
+            } else {
+                continue;
+            };
+            let message = ViolationMessage::with_container_as_subject(&container.name, message);
+            let amount =
+                format!("{}, and above any maxmemory that it has", context.derivation.describe_recommended_limit());
+            let mut finding = Self::report(workload, container, message, advise_choosing_limit(amount, None));
+            finding.needs_own_limit = true;
+            finding.is_never_denied = has_unread_script && runs_without_limit(context, container);
+            findings.push(finding);
         }
     }
 
@@ -235,6 +249,25 @@ fn is_likely_server_of_unknown_image(scene: &Scene, container: &Container) -> bo
         && scene.depends_on_unknown_image(container)
         && has_sign_of_server(scene.container_json(container))
         && !container.find_unread_source_of_maxmemory().is_some_and(Needs::is_object)
+}
+
+/// Beside a known server, or as an init container, such a container is more likely a helper.
+fn has_redis_image_and_unread_script(scene: &Scene, container: &Container) -> bool {
+    let workload = scene.workload();
+    container.role == Role::Unknown
+        && is_known_server_or_sentinel_image(&container.image)
+        && workload.servers().next().is_none()
+        && container.at.is_within(&workload.template.join("spec/containers"))
+        && !container.find_unread_source_of_maxmemory().is_some_and(Needs::is_object)
+}
+
+/// Returns true for an update of a container that is not known to have had a limit.
+fn runs_without_limit(context: &Context, container: &Container) -> bool {
+    let mut before = context.old.iter().flat_map(|old| &old.containers);
+    context.door == Door::Admission
+        && context.lifecycle == Lifecycle::MayHoldData
+        && context.data_holder.is_none()
+        && !before.any(|before| before.name == container.name && before.memory.most_bytes().is_some())
 }
 
 /// Returns the advice for a new server that does not get `limit`.
@@ -348,6 +381,17 @@ impl MemoryLimitMissing {
             Some(measured) if maxmemory == 0 && self.given.is_none() => (measured.bytes, measured.reason),
             _ => (needed, needed_reason),
         };
+        if let Some(request) = &server.memory.request
+            && needed == 0
+            && self.given.is_none()
+            && may_hold_more_than_request(scene, server)
+        {
+            return if request.bytes > 1 << 30 {
+                advise_choosing_limit(format!("{limit_guideline}, and no less than its request"), Some(request.bytes))
+            } else {
+                advise_choosing_limit_with_example(context)
+            };
+        }
         let Some((bytes, text)) = self
             .choose_limit_from_request_or_default(server, default_limit)
             .filter(|_| needed < IMPLAUSIBLE_LIMIT_BYTES)

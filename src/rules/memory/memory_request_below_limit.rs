@@ -50,8 +50,8 @@ rule! {
     /// warning says how much more memory all replicas reserve together.
     ///
     /// The fix is unsafe for a running workload, whose Pods may then fit no node. You can allow it with the
-    /// annotation `plimsoll.dev/adopt`, or with `spec.maxmemory.existing: atRollout`. A rollback gets the request that its revision
-    /// ran with. The webhook does not raise a request that would fit no node, or that a VerticalPodAutoscaler sets.
+    /// annotation `plimsoll.dev/adopt`, or with `spec.maxmemory.existing: atRollout`. A rollback keeps the present request, unless it
+    /// undoes an unfinished rollout. The webhook does not raise a request that would fit no node, or that a VerticalPodAutoscaler sets.
     ///
     /// If a LimitRange's default gives the limit, the fix writes that limit too. Otherwise no Pod could be created once the
     /// default falls below the request.

@@ -1,8 +1,10 @@
 //! The rule that reports a server whose password differs from the password that its probes and clients send.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
-use crate::kubernetes::{Place, array_at, iter_strings_at, json, text_at};
+use crate::kubernetes::{Layered, Place, array_at, iter_strings_at, json, text_at};
 use crate::redis::{Applied, PasswordForm, is_password_placeholder};
 use crate::rules::define::harm::Harm;
 use crate::rules::define::info::{Doors, FixSafety};
@@ -27,7 +29,7 @@ rule! {
     ///   server's may be an undeclared `$(NAME)`. Or the probe uses `$(NAME)` for a variable from a Secret, which the
     ///   kubelet does not fill in for probes.
     /// - A [Secret among the files](../reference/input.md#secrets) ends in a line break, and the server keeps it while
-    ///   the probe drops it, or the reverse. A shell drops it from a variable without quotes.
+    ///   the probe drops it, or the reverse. A shell drops it from a variable without quotes, and from `$(cat FILE)`.
     ///
     /// Servers with ACL users are skipped, and so are images whose entrypoint sets the password.
     ///
@@ -62,7 +64,8 @@ rule! {
         severity: Severity::High,
         fix: FixSafety::Display,
         profiles: Profiles::all(WARN),
-        doors: Doors::FILES_AND_CLUSTER,
+        doors: Doors::WARN_AT_ADMISSION,
+        is_partial_at_admission: true,
         harm: Some(Harm::FailedStart),
     }
 }
@@ -289,11 +292,29 @@ fn find_trailing_line_break_mismatch(
             }
         }
     }
-    let workload = Workload::read(&object, scene.inventory())?;
+    let files = mount_stand_in_for_secret(scene, &mut object, source, &with_break);
+    let workload = Workload::read(&object, &Layered::with(scene.inventory(), Arc::new(files)))?;
     let started = workload.containers.iter().find(|container| container.name == redis.name)?;
     let (line, _) = find_effective_requirepass_line(started, scene.container_json(redis))?;
     line.password_equals(if is_kept_by_probe { STAND_IN } else { &with_break })
         .then_some(PasswordFault::LineBreak { is_kept_by_probe })
+}
+
+/// Makes each volume of the Secret that `source` names mount the returned ConfigMap, which has `value` under that key.
+fn mount_stand_in_for_secret(scene: &Scene, object: &mut Value, source: &Value, value: &str) -> Value {
+    let volumes = object.pointer_mut(scene.pointer_in_pod_template("spec/volumes").as_str());
+    for volume in volumes.and_then(Value::as_array_mut).into_iter().flatten() {
+        if volume["secret"]["secretName"] == source["name"] {
+            let files = serde_json::json!({"name": STAND_IN, "items": volume["secret"]["items"]});
+            *volume = serde_json::json!({"name": volume["name"], "configMap": files});
+        }
+        let sources = volume.pointer_mut("/projected/sources").and_then(Value::as_array_mut);
+        for part in sources.into_iter().flatten().filter(|part| part["secret"]["name"] == source["name"]) {
+            *part = serde_json::json!({"configMap": {"name": STAND_IN, "items": part["secret"]["items"]}});
+        }
+    }
+    let metadata = serde_json::json!({"name": STAND_IN, "namespace": scene.workload().object.namespace});
+    serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {text_at(source, "/key"): value}})
 }
 
 fn build_password_violation(

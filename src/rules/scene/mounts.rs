@@ -44,9 +44,12 @@ impl<'a> Scene<'a> {
         self.find_config_map_in_namespace(&self.workload().object.namespace, name)
     }
 
-    /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. Rules that run at admission must not
-    /// call this method.
+    /// Returns the keys of a `ConfigMap` or `Secret` in the workload's namespace. They are unknown at admission, where
+    /// the same apply may still change them.
     pub(crate) fn find_config_map_or_secret_keys(&self, kind: &str, name: &str) -> Option<ConfigMapOrSecretKeys<'a>> {
+        if self.context().door == Door::Admission {
+            return None;
+        }
         ConfigMapOrSecretKeys::look_up_if_all_keys_are_known(
             self.inventory(),
             kind,

@@ -101,12 +101,6 @@ impl<'a> StartVariant<'a> {
         (!self.is_command_line_unknown()).then_some(&self.loaded_path.loaded.files)
     }
 
-    /// Returns true if a configuration file is missing or could not be read.
-    pub(crate) fn has_unread_config_file(self) -> bool {
-        let loaded = &*self.loaded_path.loaded;
-        !loaded.unseen.is_empty() || loaded.problems.iter().any(|problem| problem.stage == Stage::Open)
-    }
-
     /// Returns the hardened image that the container runs, or that its image is declared to be like.
     pub(crate) fn hardened_image(self) -> Option<HardenedImage> {
         self.loaded_path.hardened_image

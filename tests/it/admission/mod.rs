@@ -22,6 +22,7 @@ mod hostile;
 mod images;
 mod kinds;
 mod large_objects;
+mod last_bound;
 mod listening;
 mod lives;
 mod looked_up;

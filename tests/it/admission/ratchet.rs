@@ -7,7 +7,7 @@ use plimsoll::kubernetes::{Lookup, ObjectRef, Seen};
 use plimsoll::patch::MARK_ANNOTATION;
 use serde_json::{Value, json};
 
-use crate::support::namespace::{Namespace, warns_of};
+use crate::support::namespace::{Namespace, stuck, warns_of};
 use crate::support::policy::policies_with_only;
 use crate::support::statefulset::{config_map, in_namespace, statefulset};
 
@@ -198,13 +198,15 @@ fn stricter_policy_denies_a_rollout_only_if_the_finding_gets_worse() {
 }
 
 #[test]
-fn rollback_to_a_recorded_revision_warns_instead_of_denying() {
+fn rollback_to_a_revision_that_was_not_bounded_passes_only_if_the_rollout_is_stuck() {
     let with_args = |maxmemory: &str| with_args(&["--maxmemory", maxmemory]);
     let mut namespace = Namespace::with_only("baseline", &RULES);
     let (first, _) = upgrade(&mut namespace, "240mb", None);
     let (second, _) = upgrade(&mut namespace, "100mb", Some(&first));
     namespace.policies = policies_with_only("production", &RULES, "");
     // `helm rollback`: the ConfigMap first.
+    assert_denied(&upgrade(&mut namespace, "240mb", Some(&second)).1);
+    let second = stuck(&second);
     assert_warned(&upgrade(&mut namespace, "240mb", Some(&second)).1);
     assert_denied(&upgrade(&mut namespace, "250mb", Some(&second)).1);
 
@@ -215,6 +217,8 @@ fn rollback_to_a_recorded_revision_warns_instead_of_denying() {
     // `kubectl rollout undo`: the stored template of then.
     let mut undone = (*second).clone();
     undone["spec"]["template"] = first["spec"]["template"].clone();
+    assert_denied(&namespace.apply(&undone, Some(&second)).1);
+    let second = stuck(&second);
     let (third, verdict) = namespace.apply(&undone, Some(&second));
     assert_warned(&verdict);
     assert_denied(&namespace.apply(&with_args("241mb"), Some(&second)).1);

@@ -119,3 +119,10 @@ impl Namespace {
         engine::judge(&self.policies, &workload, object, &self.snapshot)
     }
 }
+
+/// Returns the stored workload while its new Pod is not ready.
+pub(crate) fn stuck(stored: &Value) -> Arc<Value> {
+    let mut stuck = stored.clone();
+    stuck["status"] = serde_json::json!({"observedGeneration": 2, "replicas": 1, "updatedReplicas": 1});
+    Arc::new(stuck)
+}

@@ -7,7 +7,7 @@ use plimsoll::rules::Applicability;
 use serde_json::{Value, json};
 
 use super::{cache, configure, edited, namespace, request, rolled_out, undone};
-use crate::support::namespace::Namespace;
+use crate::support::namespace::{Namespace, stuck};
 
 fn configured(profile: &str) -> Namespace {
     let mut namespace = namespace(profile);
@@ -60,7 +60,7 @@ fn audit_marks_a_request_raise_unsafe_unless_the_workload_is_adopted() {
 }
 
 #[test]
-fn rollback_restores_the_memory_request_of_that_revision() {
+fn rollback_restores_the_memory_request_of_that_revision_only_if_the_rollout_is_stuck() {
     for profile in ["baseline", "production", "cache"] {
         let mut namespace = configured(profile);
         let first = Arc::new(adopted(cache(&[]).build()));
@@ -68,7 +68,8 @@ fn rollback_restores_the_memory_request_of_that_revision() {
         assert_eq!(request(&raised), "256Mi");
         // `kubectl rollout undo`, and the first manifest.
         for back in [undone(&raised, &first), (*first).clone()] {
-            let (back, verdict) = namespace.apply(&back, Some(&raised));
+            assert_eq!(request(&namespace.apply(&back, Some(&raised)).0), "256Mi", "{profile}");
+            let (back, verdict) = namespace.apply(&back, Some(&stuck(&raised)));
             assert_eq!(back["spec"], first["spec"], "{profile}");
             assert_warned(&verdict, "not applied: this revision ran with it");
             let (forward, _) = namespace.apply(&undone(&back, &raised), Some(&back));

@@ -21,7 +21,7 @@ const RULES: [&str; 4] =
     ["memory-limit-missing", "memory-request-below-limit", "maxmemory-missing", "maxmemory-above-ratio"];
 
 /// The kinds of warning that belong to no rule, each with words that only it has.
-const REMARKS: [(&str, &str); 13] = [
+const REMARKS: [(&str, &str); 16] = [
     ("demanded", "the policy demands "),
     ("way-back", "to restart it without Plimsoll's values"),
     ("gitops", "Argo CD may see drift"),
@@ -34,6 +34,9 @@ const REMARKS: [(&str, &str); 13] = [
     ("held-back", "reaches the old Pods at once"),
     ("falls", "maxmemory falls from "),
     ("lost", " loses its maxmemory "),
+    ("kept", " was bounded, so it has "),
+    ("kept", "if it needs more memory, "),
+    ("kept", "to roll it out unbounded, "),
     ("copied", "because the operator copies "),
 ];
 

@@ -100,9 +100,11 @@ cases:
 - name: remove the limit
   steps: [{memory: [1Gi, 1Gi]}, {memory: [1Gi]}]
   answer: 1Gi 768mb, deny:memory-limit-missing
+  except: {plain: "1Gi 768mb, fix:memory-limit-missing, kept"}
 - name: remove the limit in a dry run
   steps: [{memory: [1Gi, 1Gi]}, {memory: [1Gi], dryRun: true}]
   answer: 1Gi 768mb, deny:memory-limit-missing
+  except: {plain: "1Gi 768mb, fix:memory-limit-missing, kept"}
 - name: a dry run whose denial depends on a LimitRange
   policy: "replaces: deny"
   steps:

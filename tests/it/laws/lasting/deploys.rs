@@ -62,9 +62,10 @@ fn adoption_ends_only_on_purpose() {
 }
 
 #[test]
-fn rollback_says_that_the_adoption_stays_and_how_to_end_it() {
+fn stuck_rollback_says_that_the_adoption_stays_and_how_to_end_it() {
     let mut site = Site::adopted("workload", Manifest::store(256));
     site.restart();
+    site.set_ready_pods(0);
     let warnings = site.undo().warnings.join("\n");
     assert!(warnings.starts_with("Plimsoll: cart is still adopted, so its Pods get maxmemory 116mb"), "{warnings}");
     assert!(

@@ -309,7 +309,13 @@ impl<'a> Walk<'a> {
             return Ok(());
         }
         let [then, now] = [target, new].map(|revision| (revision.maxmemory, request(&revision.stored)));
-        if then == now { Ok(()) } else { Err(format!("the revision ran with {then:?}, and gets {now:?}")) }
+        // No rollout is stuck here, so the present request stays as far as the limit allows.
+        let keeps_request = then.0 == now.0 && (then.1..=request(&self.running.stored)).contains(&now.1);
+        if then == now || keeps_request {
+            Ok(())
+        } else {
+            Err(format!("the revision ran with {then:?}, and gets {now:?}"))
+        }
     }
 }
 
