@@ -28,6 +28,7 @@ mod index;
 mod kinds;
 mod kubeconfigs;
 mod large_objects;
+mod lives;
 mod lookups;
 mod low_requests;
 pub(crate) mod manifests;

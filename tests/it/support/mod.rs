@@ -12,6 +12,7 @@ pub(crate) mod fixtures;
 pub(crate) mod floods;
 pub(crate) mod growths;
 pub(crate) mod left_out;
+pub(crate) mod lives;
 pub(crate) mod namespace;
 pub(crate) mod operators;
 pub(crate) mod passwords;

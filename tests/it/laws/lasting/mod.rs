@@ -1,8 +1,8 @@
-//! Once a workload is bounded, each Pod that passes the webhook has a maxmemory that fits its limit, until somebody is
-//! told otherwise in a first warning.
+//! Once a workload is bounded, each Pod that passes the webhook has a maxmemory that fits its limit.
 
 mod autoscaler;
 mod deploys;
+mod lives;
 mod site;
 mod unread;
 
@@ -102,14 +102,7 @@ fn walk(write_to: &str, random: &mut Random, lines: &mut String) -> usize {
         let next = Memory::of(&site.next_pod());
         let can_load = !manifest.has_volume || next.limit.is_none_or(|limit| Some(limit * 9 / 10) > running.maxmemory);
         assert!(can_load, "{story}: the data of {running:?} kills {next:?}");
-        let Some(maxmemory) = next.maxmemory else {
-            let is_told = answer
-                .warnings
-                .first()
-                .is_some_and(|first| first.contains("loses its maxmemory") && first.contains("plimsoll adopt"));
-            assert!(is_told && start == "raised by hand", "{story}: unbounded after {:#?}", answer.warnings);
-            break;
-        };
+        let maxmemory = next.maxmemory.unwrap_or_else(|| panic!("{story}: unbounded after {:#?}", answer.warnings));
         assert!(next.limit.is_none_or(|limit| maxmemory * 4 <= limit * 3), "{story}: {next:?}");
         running = next;
         if index >= autoscaler_from {

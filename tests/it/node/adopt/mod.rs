@@ -13,6 +13,7 @@ mod readme;
 mod reinstall;
 mod shop;
 mod small_limits;
+mod ways_back;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -268,6 +268,8 @@ impl ControlPlane {
         let mut controllers = self.place.command(tool("kube-controller-manager")?);
         controllers
             .args(["--leader-elect=false", "--bind-address=127.0.0.1", "--allocate-node-cidrs=false"])
+            // A test that deletes many Pods would otherwise wait for the controllers' 20 requests a second.
+            .args(["--kube-api-qps=200", "--kube-api-burst=300"])
             // An account for each controller, as every installer sets it up: by that its Pods are known.
             .arg("--use-service-account-credentials=true")
             .arg(format!("--secure-port={}", free_port()))
