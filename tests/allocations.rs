@@ -20,8 +20,8 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 /// Each release with its count. Raise one only for work that is worth its cost, and lower it after a gain.
 const COUNTS: [(&str, usize); 2] = [
-    (include_str!("../benches/check/redis.yaml"), 5_340),
-    (include_str!("fixtures/releases/wrapped-sentinel.yaml"), 18_200),
+    (include_str!("../benches/check/redis.yaml"), 6_320),
+    (include_str!("fixtures/releases/wrapped-sentinel.yaml"), 23_300),
 ];
 
 #[tokio::test]

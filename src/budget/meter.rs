@@ -327,7 +327,7 @@ mod tests {
         assert_eq!(meter.run_on_sidecar_budget(|| meter.work(1), |_| 0), None);
         assert!(meter.work(MAX_WORK), "the server has all of its part");
         let others = (0..100).take_while(|_| Meter::new(Some(&budget)).work(MAX_WORK)).count();
-        assert_eq!(others, 59, "the review has paid for all");
+        assert_eq!(others, 27, "the review has paid for all");
     }
 
     #[test]
