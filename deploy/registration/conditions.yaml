@@ -177,6 +177,11 @@ holds-configuration:
     size(object.?data.orValue({})) > 1000 ||
     object.?data.orValue({}).exists(k, k.matches('$servers|sentinel|AOF_ENABLED') || (k.endsWith('.conf') && !object.data[k].contains('{')) ||
     object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
+held-maxmemory:
+  about: A value of the stored ConfigMap mentions maxmemory, which the update may take out of a start script.
+  cel: >-
+    oldObject != null && size(oldObject.?data.orValue({})) <= 1000 &&
+    oldObject.?data.orValue({}).exists(k, oldObject.data[k].contains('maxmemory'))
 leads-to-redis:
   about: The Service's selector or a port points to Redis, or there are too many to search.
   cel: >-

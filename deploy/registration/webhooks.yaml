@@ -231,7 +231,7 @@ validating:
     writesEvents: true
     conditions:
       - not-being-deleted
-      - may-be-redis: $named-after-redis || $holds-configuration
+      - may-be-redis: $named-after-redis || $holds-configuration || $held-maxmemory
       - not-argo-diff
   - name: services.validate
     about: Judges a Service with the workloads behind it.

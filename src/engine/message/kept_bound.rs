@@ -6,7 +6,7 @@ use crate::engine::assess::assessor::Assessor;
 use crate::engine::bound::LastBound;
 use crate::engine::unread_config::format_arguments;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
-use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, scalar_to_string};
+use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, scalar_to_string, string_in_map};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, Rollout};
 use crate::patch::{self, Entry, Key};
 use crate::rules::maxmemory::size::MAXMEMORY;
@@ -27,15 +27,21 @@ pub(crate) fn warn_of_kept_bound(assessor: &Assessor, target: &ObjectRef, rollou
         values.push(format!("{name} {}", scalar_to_string(&entry.set)));
     }
     let mut lines = vec![format!(
-        "{} was bounded, so it has {} although this update has none",
+        "{} was bounded, so it gets {} although this update has none",
         object_name_or_kind(target),
         values.join(" and ")
     )];
     let limit = patch::container_at(&rollout.object, &first.container)
         .and_then(|at| parse_quantity_as_bytes(at.join("resources/limits/memory").find(&rollout.object)?));
+    let is_from_helm = string_in_map(&rollout.object, "/metadata/annotations", "meta.helm.sh/release-name").is_some();
+    let ways = if is_from_helm {
+        "the Helm values; or, though Helm 4 then needs --force-conflicts,"
+    } else {
+        "the manifest, or"
+    };
     lines.push(match limit.filter(|_| target.api_version == "apps/v1") {
         Some(limit) => format!(
-            "if it needs more memory, raise its limit in the manifest, or run: kubectl set resources {} -c {} --limits=memory={}",
+            "if it needs more memory, raise its limit in {ways} run: kubectl set resources {} -c {} --limits=memory={}",
             format_arguments(target),
             quote_for_shell(&first.container),
             Quantity::of_bytes(limit.saturating_mul(2))
@@ -45,7 +51,7 @@ pub(crate) fn warn_of_kept_bound(assessor: &Assessor, target: &ObjectRef, rollou
     let keeps_limit = kept.iter().any(|(key, _)| key.path == MEMORY_LIMIT_PATH);
     let ids = rules::entries().map(|entry| entry.info.id);
     let ids = ids.filter(|id| rule_adds_maxmemory(id) || (keeps_limit && rule_adds_limit(id)));
-    lines.push(format!("to roll it out unbounded, {}", format_exception_command(target, ids, policy)));
+    lines.push(format!("to drop the bound at a later rollout, {}", format_exception_command(target, ids, policy)));
     lines.into_iter().map(|line| format!("Plimsoll: {line}")).collect()
 }
 

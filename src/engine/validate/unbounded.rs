@@ -20,8 +20,8 @@ use crate::engine::resource::find_component;
 use crate::engine::unread_config::{format_adopt_command, format_arguments, list_overriding_maxmemory};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, string_in_map};
-use crate::patch::Key;
 use crate::patch::ownership::{ParsedMark, have_same_pod_template};
+use crate::patch::{Key, Mark, add_and_record_directive};
 use crate::policy::{Action, Mode, Policies, Policy, Target};
 use crate::rules::maxmemory::size;
 use crate::rules::{
@@ -72,28 +72,37 @@ pub(super) fn ends_last_bound(assessor: &Assessor, finding: &Finding) -> bool {
         .is_some_and(|last| last.is_complete(policy.derivation.ratio) || (is_unread && last.limit.is_some()))
 }
 
-/// Describes each container of a Redis image that may start a server without a maxmemory, by a script that is too large.
+/// Describes each container of a Redis image that may newly start a server without a maxmemory: its script is too large, or
+/// its owner's maxmemory has left the places that Plimsoll reads.
 fn describe_unread_scripts(review: &Review) -> Vec<Vec<String>> {
     let mut messages = Vec::new();
     let Some(new) = review.new.first().filter(|_| review.kind == RequestKind::Workload) else { return messages };
-    let is_unread = |container: &&Container| {
-        container.find_unread_source_of_maxmemory() == Some(&Needs::Budget)
-            && is_known_server_or_sentinel_image(&container.image)
-    };
-    for container in new.model.containers.iter().filter(is_unread) {
-        let mut old = review.old.iter().flat_map(|old| &old.model.containers).filter(is_unread);
-        if !old.any(|old| old.name == container.name)
-            && !review.received().mark.owned.entries.contains_key(&Key::directive(&container.name, size::MAXMEMORY))
-        {
-            let name = object_name_or_kind(&review.request.target);
-            messages.push(vec![
-                format!(
-                    "{name} may be unbounded, because the start of container {} is too large to analyse",
-                    container.name
-                ),
-                "set a maxmemory of less than half its limit in its own configuration".to_owned(),
-            ]);
+    let (name, old) = (object_name_or_kind(&review.request.target), review.old.first().map(|old| &*old.model));
+    let is_too_large = |container: &Container| container.find_unread_source_of_maxmemory() == Some(&Needs::Budget);
+    for container in &new.model.containers {
+        let key = Key::directive(&container.name, size::MAXMEMORY);
+        let is_owned = review
+            .stored()
+            .into_iter()
+            .chain([review.received()])
+            .any(|marked| marked.mark.owned.entries.contains_key(&key));
+        let is_unread = container.find_unread_source_of_maxmemory().is_some_and(|needs| !needs.is_object());
+        if !is_unread || is_owned || review.operator.is_some() || !is_known_server_or_sentinel_image(&container.image) {
+            continue;
         }
+        let was_too_large =
+            old.is_some_and(|old| old.containers.iter().any(|old| old.name == container.name && is_too_large(old)));
+        let cause = if is_too_large(container) && !was_too_large {
+            format!("the start of container {} is too large to analyse", container.name)
+        } else if find_maxmemory(old, &container.name).is_some() {
+            format!("Plimsoll can no longer read the maxmemory of container {}", container.name)
+        } else {
+            continue;
+        };
+        messages.push(vec![
+            format!("{name} may be unbounded, because {cause}"),
+            "set a maxmemory of less than half its limit in its own configuration".to_owned(),
+        ]);
     }
     messages
 }
@@ -203,7 +212,19 @@ fn describe_bounds_lost_with_config_map(policies: &Policies, review: &Review) ->
         let (workload, object) = (&related.workload.object, &*related.object);
         let (policy, mark) = (policies.of(&Target::workload(&related.workload, object)), ParsedMark::read(object));
         let (limit, ratio) = (server.memory.limit_bytes(), policy.derivation.ratio);
-        if may_give_pods_maxmemory(policies, policy, object)
+        let (key, mut draft) = (Key::directive(&server.name, size::MAXMEMORY), object.clone());
+        let has_place =
+            add_and_record_directive((&mut draft, &mut Mark::of(object)), &related.workload, &key, "1gb", None)
+                == Ok(true);
+        if !has_place {
+            messages.push(vec![
+                format!(
+                    "{} loses its maxmemory at its next restart, and Plimsoll has no place to add one",
+                    workload.name
+                ),
+                "put the maxmemory back into this ConfigMap".to_owned(),
+            ]);
+        } else if may_give_pods_maxmemory(policies, policy, object)
             && find_recorded_maxmemory(mark.with_object(object), &server.name, limit, ratio).is_some()
         {
             messages.push(vec![

@@ -31,7 +31,8 @@ rule! {
     /// The webhook refuses such an update only for a declared queue or store that keeps its volume. It also refuses one that newly
     /// lets such a server evict keys. A rollback and a move to another volume get a warning. To accept the loss, add
     /// `plimsoll.dev/ignore: data-left-behind` in the same update, to the workload or the ConfigMap that you change. A ConfigMap
-    /// has no revisions, so its rollback needs the annotation too.
+    /// has no revisions, so its rollback needs the annotation too. An annotation from an earlier update counts again only with a new
+    /// `plimsoll.dev/ignore-reason`. The purpose is the one that the workload has after the update.
     ///
     /// `check --before` also reports these changes:
     ///
@@ -208,7 +209,7 @@ fn check_server_keeps_data(scene: &Scene, succession: &ServerChange) -> Option<F
         PredictedDataOutcome::NoLongerSaved(home) => report(
             Some("save"),
             format!("persistence is turned off, so every restart goes back to the last snapshot in {home}"),
-            "keep the save points; or declare the server a cache, and delete the snapshot",
+            "keep appendonly and the save points as they were; or declare the server a cache, and delete the snapshot",
         ),
         PredictedDataOutcome::NeverKept
         | PredictedDataOutcome::WithMaster

@@ -191,7 +191,7 @@ impl MemoryLimitMissing {
         for container in workload.containers.iter().filter(|container| lacks_limit(context, container)) {
             let has_unread_script = has_redis_image_and_unread_script(scene, container);
             let message = if has_unread_script {
-                "has a Redis image and a start that Plimsoll can't read, and no memory limit"
+                "has a Redis image and a start script that Plimsoll can't read, and no memory limit"
             } else if is_likely_server_of_unknown_image(scene, container) {
                 "looks like a Redis server of an unknown image, and has no memory limit"
             } else {
@@ -200,7 +200,14 @@ impl MemoryLimitMissing {
             let message = ViolationMessage::with_container_as_subject(&container.name, message);
             let amount =
                 format!("{}, and above any maxmemory that it has", context.derivation.describe_recommended_limit());
-            let mut finding = Self::report(workload, container, message, advise_choosing_limit(amount, None));
+            let fix = match self.choose_limit_from_request_or_default(container, None) {
+                Some((bytes, text)) if has_unread_script && self.given.is_some() => {
+                    let required = RequiredLimit { bytes: 0, reason: String::new(), maxmemory: 0 };
+                    self.fix_by_setting_memory_limit(context, workload, container, bytes, text, required)
+                }
+                _ => advise_choosing_limit(amount, None),
+            };
+            let mut finding = Self::report(workload, container, message, fix);
             finding.needs_own_limit = true;
             finding.is_never_denied = has_unread_script && runs_without_limit(context, container);
             findings.push(finding);

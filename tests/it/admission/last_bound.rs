@@ -191,6 +191,9 @@ fn unread_script_needs_a_limit_that_no_update_takes_away() {
     assert!(send(&api, &unlimited, None).denial.unwrap().contains("memory-limit-missing"));
     let warnings = send(&api, &limited, None).warnings;
     assert!(warnings[0].contains("cart may be unbounded"), "{warnings:?}");
+    let manifests = [&files, &unlimited].map(|object| serde_saphyr::to_string(object).unwrap()).join("---\n");
+    let fixed = piped(&["fix", "-", "--ruleset=0.13", "--memory=700Mi"], manifests);
+    assert!(fixed.out.contains("memory: 700Mi"), "{}", fixed.err);
 
     let old = run(&api, unlimited.clone());
     let old = admit(&api, &edit(&unlimited, &json!({"image": "redis:7.4.12"})), Some(&old));
@@ -337,4 +340,26 @@ fn check_names_a_server_in_a_cron_job_and_a_line_break_that_cat_drops() {
     let with_break = read_text("line-break");
     assert!(piped(&["check", "-"], with_break.clone()).out.contains("which only the server drops"));
     assert!(!piped(&["check", "-"], with_break.replace("only\\n", "only")).out.contains("password-mismatch"));
+}
+
+#[test]
+fn loss_that_no_patch_can_prevent_is_the_first_warning() {
+    let api = start();
+    let script = in_namespace(config_map("cart", "exec redis-server --maxmemory 300mb\n"), "shop");
+    api.put(&script);
+    let set = statefulset("cart").limit("1Gi").command(&["sh", "/conf/redis.conf"]);
+    admit(&api, &set.volume("conf", "/conf", json!({"configMap": {"name": "cart"}})).build(), None);
+    let edited = send(&api, &config_map("cart", "exec redis-server\n"), Some(&script));
+    assert!(edited.warnings[0].contains("has no place to add one"), "{:?}", edited.warnings);
+
+    let own = statefulset("cart").limit("1Gi").args(&["--maxmemory", "300mb"]).build();
+    let created = admit(&api, &own, None);
+    let variable = json!({"name": "START", "valueFrom": {"secretKeyRef": {"name": "cart", "key": "start"}}});
+    let start = json!({"args": null, "command": ["sh", "-c", "eval \"$START\""], "env": [variable]});
+    let unread = send(&api, &edit(&own, &start), Some(&created));
+    assert!(
+        unread.warnings.iter().any(|warning| warning.contains("can no longer read the maxmemory")),
+        "{:?}",
+        unread.warnings
+    );
 }

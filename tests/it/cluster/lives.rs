@@ -83,7 +83,13 @@ impl Site for RealSite {
                 return self.helm(tool, &words, is_forced);
             }
         };
-        self.kubectl(&[verb, &["--validate=false", "-f", "-"]].concat(), &list(objects))
+        // A replace fails if the controller writes the status between kubectl's read and its write.
+        wait_until("a deploy without a conflict", PATIENCE, || {
+            match self.kubectl(&[verb, &["--validate=false", "-f", "-"]].concat(), &list(objects)) {
+                Err(refusal) if refusal.contains("the object has been modified") => Err(refusal),
+                answer => Ok(answer),
+            }
+        })
     }
 
     fn roll_back(&mut self, tool: Tool) -> Result<(), String> {

@@ -16,8 +16,11 @@ const HEADER: &str = "\
 const METADATA: &str = r#"metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
-  # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
-  annotations: {admissions.enforcer/disabled: "true"}
+  annotations:
+    # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
+    admissions.enforcer/disabled: "true"
+    # Argo CD then changes this only after the replicas have rolled out, and deletes it before them.
+    argocd.argoproj.io/sync-wave: "1"
 "#;
 
 const NAMESPACE_SELECTOR: &str = r#"    namespaceSelector:

@@ -211,7 +211,9 @@ impl Life<'_> {
             Step::Stuck => return self.undo_stuck_rollout(last, random),
         };
         if let Err(refusal) = answer {
-            assert!(refusal.contains("Plimsoll refused"), "{}: {refusal}", self.story);
+            // A rollback can bring a request of the owner's that no later apply removes, with or without a webhook.
+            let has_owners_request = !self.is_in_sync && refusal.contains(r#"requests: Invalid value: "4Gi""#);
+            assert!(refusal.contains("Plimsoll refused") || has_owners_request, "{}: {refusal}", self.story);
             // Each of these servers has a place for the value that is gone.
             assert!(!(self.is_bounded && refusal.contains("-missing: ")), "{}: {refusal}", self.story);
             self.story.push_str(" (refused)");

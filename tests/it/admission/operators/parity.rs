@@ -34,9 +34,9 @@ const REMARKS: [(&str, &str); 16] = [
     ("held-back", "reaches the old Pods at once"),
     ("falls", "maxmemory falls from "),
     ("lost", " loses its maxmemory "),
-    ("kept", " was bounded, so it has "),
+    ("kept", " was bounded, so it gets "),
     ("kept", "if it needs more memory, "),
-    ("kept", "to roll it out unbounded, "),
+    ("kept", "to drop the bound at a later rollout, "),
     ("copied", "because the operator copies "),
 ];
 
