@@ -209,18 +209,37 @@ struct Status<'a> {
     code: u16,
     reason: &'static str,
     message: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    details: Option<StatusDetails>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StatusDetails {
+    retry_after_seconds: u32,
 }
 
 /// Serializes a verdict as the response to the request with this `uid`.
 ///
 /// A denial has code 403 and reason `Forbidden`. With reason `Invalid`, kubectl would print only the causes, and with
-/// code 409 it would print advice on conflicts.
+/// code 409 it would print advice on conflicts. A `try again` has code 429, which client-go repeats ten times by itself.
 ///
 /// # Errors
 /// Never fails in practice, because all map keys of a verdict are strings.
 pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json::Error> {
-    let denial = verdict.denial.as_deref();
-    serialize_admission_response(uid, verdict, denial.map(|message| Status { code: 403, reason: "Forbidden", message }))
+    let status = verdict.denial.as_deref().map(|message| {
+        if verdict.must_retry {
+            Status {
+                code: 429,
+                reason: "TooManyRequests",
+                message,
+                details: Some(StatusDetails { retry_after_seconds: 1 }),
+            }
+        } else {
+            Status { code: 403, reason: "Forbidden", message, details: None }
+        }
+    });
+    serialize_admission_response(uid, verdict, status)
 }
 
 /// Serializes the denial that follows an internal error under `onError: deny`.
@@ -228,7 +247,7 @@ pub fn write_verdict(uid: &str, verdict: &Verdict) -> Result<Vec<u8>, serde_json
 /// # Errors
 /// Never fails in practice, because all map keys are strings.
 pub(crate) fn write_internal_error(uid: &str, message: &str) -> Result<Vec<u8>, serde_json::Error> {
-    let status = Status { code: 500, reason: "InternalError", message };
+    let status = Status { code: 500, reason: "InternalError", message, details: None };
     serialize_admission_response(uid, &Verdict::default(), Some(status))
 }
 
@@ -330,6 +349,15 @@ mod tests {
         assert_eq!(
             denied["response"],
             json!({"uid": "u-1", "allowed": false, "status": status, "warnings": ["also this"]})
+        );
+    }
+
+    #[test]
+    fn try_again_has_the_status_that_clients_repeat() {
+        let verdict = Verdict { denial: Some("try again".to_owned()), must_retry: true, ..Verdict::default() };
+        assert_eq!(
+            serialize_verdict(&verdict)["response"]["status"],
+            json!({"code": 429, "reason": "TooManyRequests", "message": "try again", "details": {"retryAfterSeconds": 1}})
         );
     }
 

@@ -74,7 +74,7 @@ pub struct Verdict {
     pub judged: Vec<Judged>,
     /// True if the fixes did not converge within the allowed rounds, so nothing was patched.
     pub unsettled: bool,
-    /// True if the denial only says `try again`, because a look-up failed.
+    /// True if the denial says `try again`, because the same request may pass a moment later.
     pub(crate) must_retry: bool,
     /// The controller or operator that created the Redis workload under review; `None` if there is none.
     pub made_by: Option<Maker>,

@@ -34,6 +34,10 @@ pub(crate) enum ShutdownPhase {
     Stopped,
 }
 
+/// Marks a response that ends its connection, so that the request's next try can reach another replica.
+#[derive(Clone)]
+pub(super) struct CloseConnection;
+
 /// The hyper service that answers the requests of one connection.
 #[derive(Clone)]
 pub(crate) struct ConnectionService {
@@ -74,7 +78,10 @@ impl ConnectionService {
         let (body, mut unread_body) = RecoverableBody::new(body);
         let mut response = self.route_request(Request::from_parts(head, Body::new(body)), reservation).await;
         let unread_body = unread_body.try_recv().ok();
-        if unread_body.is_some() || Instant::now() >= self.expires_at || *self.phase.borrow() != ShutdownPhase::Serving
+        if unread_body.is_some()
+            || response.extensions().get::<CloseConnection>().is_some()
+            || Instant::now() >= self.expires_at
+            || *self.phase.borrow() != ShutdownPhase::Serving
         {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }

@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use tokio::time::Instant;
 
+use super::connection_service::CloseConnection;
 use super::deadline::review_timeout_from_query;
 use super::readiness::Readiness;
 use super::refusal::Refusal;
@@ -143,9 +144,14 @@ impl AppState {
         let _review_permit = self.review_limiter.try_acquire(address).ok_or(Refusal::Busy)?;
         let timeout = timeout.saturating_sub(started_at.elapsed());
         let answer = match route {
-            Route::Hook(hook) => self.reviewer.answer(hook, &body.bytes, timeout).await?,
+            Route::Hook(hook) => self.reviewer.review(hook, &body.bytes, timeout).await?,
             Route::EitherHook => Box::pin(self.reviewer.answer_either_hook(&body.bytes, timeout)).await?,
         };
-        Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/json"))], answer).into_response())
+        let mut response =
+            ([(CONTENT_TYPE, HeaderValue::from_static("application/json"))], answer.body).into_response();
+        if answer.must_retry {
+            response.extensions_mut().insert(CloseConnection);
+        }
+        Ok(response)
     }
 }

@@ -216,7 +216,7 @@ async fn look_ups_that_hang_or_fail_make_a_create_try_again() {
             &Value::Null,
         );
         let answer = setup.answer(Hook::Mutate, &body).await;
-        assert_eq!((&answer["allowed"], &answer["status"]["code"]), (&json!(false), &json!(403)));
+        assert_eq!((&answer["allowed"], &answer["status"]["code"]), (&json!(false), &json!(429)));
         assert!(answer["status"]["message"].as_str().unwrap().starts_with("try again: "), "{answer}");
         let metrics_text = setup.metrics.render();
         assert!(metrics_text.contains(r#"plimsoll_lookups_total{result="late"}"#), "{metrics_text}");

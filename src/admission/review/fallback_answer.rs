@@ -49,10 +49,10 @@ impl UncheckedRequest<'_> {
         }
         match error {
             NoVerdict::OverBudget(resource) => {
-                let advice =
-                    if *resource == ExhaustedResource::Time { "; the webhook may be busy, so try again" } else { "" };
+                let must_retry = *resource == ExhaustedResource::Time;
+                let advice = if must_retry { "; the webhook may be busy, so try again" } else { "" };
                 let denial = Some(format!("{error} (onBudget: deny){advice}"));
-                envelope::write_verdict(uid, &Verdict { denial, ..Verdict::default() })
+                envelope::write_verdict(uid, &Verdict { denial, must_retry, ..Verdict::default() })
             }
             _ => envelope::write_internal_error(uid, &format!("{error} (onError: deny)")),
         }
@@ -126,7 +126,7 @@ mod tests {
         let body = update_body(r#"{"spec":{"template":{}}}"#, "null");
         let late = NoVerdict::OverBudget(ExhaustedResource::Time);
         let status = &fallback_response(&late, "{onBudget: deny}", Hook::Validate, &body)["status"];
-        assert!(status["code"] == 403 && status["message"].as_str().unwrap().ends_with("try again"), "{status}");
+        assert!(status["code"] == 429 && status["message"].as_str().unwrap().ends_with("try again"), "{status}");
     }
 
     #[test]

@@ -111,20 +111,21 @@ impl Reviewer {
     /// # Errors
     /// If the body is not a valid AdmissionReview, or the webhook has no capacity for the review at the moment.
     pub async fn answer(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
-        Ok(self.review(hook, body, timeout).await?.1)
+        Ok(self.review(hook, body, timeout).await?.body)
     }
 
     /// Answers a call that does not tell its hook. Only the mutating hook meets an object that still needs a patch, and
     /// both accept a verdict without one.
-    pub(crate) async fn answer_either_hook(&self, body: &[u8], timeout: Duration) -> Result<Vec<u8>, Unanswered> {
+    pub(crate) async fn answer_either_hook(&self, body: &[u8], timeout: Duration) -> Result<Answer, Unanswered> {
         let started_at = Instant::now();
-        match self.review(Hook::Mutate, body, timeout).await? {
-            (Outcome::Patched | Outcome::Denied | Outcome::Failed, answer) => Ok(answer),
-            _ => self.answer(Hook::Validate, body, timeout.saturating_sub(started_at.elapsed())).await,
+        let answer = self.review(Hook::Mutate, body, timeout).await?;
+        match answer.outcome {
+            Outcome::Patched | Outcome::Denied | Outcome::Failed => Ok(answer),
+            _ => self.review(Hook::Validate, body, timeout.saturating_sub(started_at.elapsed())).await,
         }
     }
 
-    async fn review(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<(Outcome, Vec<u8>), Unanswered> {
+    pub(crate) async fn review(&self, hook: Hook, body: &[u8], timeout: Duration) -> Result<Answer, Unanswered> {
         let started_at = Instant::now();
         let resources = &self.resources;
         let metrics = &resources.metrics;
@@ -148,7 +149,7 @@ impl Reviewer {
             policies,
             budget: BudgetGuard::default(),
         };
-        let (mut rule_actions, mut enforce_preview) = (RuleActions::default(), None);
+        let (mut rule_actions, mut enforce_preview, mut must_retry) = (RuleActions::default(), None, false);
         let (outcome, answer) = match call.compute_verdict().await {
             Ok(None) => (Outcome::Skipped, envelope::write_verdict(&request.uid, &Verdict::default())),
             Ok(Some(VerdictWithPreview { mut verdict, preview })) => {
@@ -157,7 +158,7 @@ impl Reviewer {
                     let operation = resources.compute_pool.run_json_parser(body.len(), give_back).await;
                     verdict.patch.extend(operation);
                 }
-                enforce_preview = preview;
+                (enforce_preview, must_retry) = (preview, verdict.must_retry);
                 if verdict.unsettled {
                     metrics.count_review_with_unconverged_fixes();
                 }
@@ -182,8 +183,15 @@ impl Reviewer {
             metrics.count_enforce_preview(preview, &request.namespace);
         }
         log_review(&request, &review, &rule_actions, enforce_preview.as_ref());
-        Ok((outcome, answer.map_err(EnvelopeError::Unwritable)?))
+        Ok(Answer { outcome, must_retry, body: answer.map_err(EnvelopeError::Unwritable)? })
     }
+}
+
+/// The response to a webhook call.
+pub(crate) struct Answer {
+    outcome: Outcome,
+    pub(crate) must_retry: bool,
+    pub(crate) body: Vec<u8>,
 }
 
 /// Logs a review, without any content of the object. A review with findings is logged at `info` level even if it is

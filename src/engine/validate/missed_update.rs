@@ -5,14 +5,18 @@
 //! computed here. Only the values that this mutation would keep count as dropped, because an exception or the user's
 //! own setting may rightly remove a value.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::ratchet::component_at_last_rollout;
 use crate::engine::bound::find_maxmemory;
+use crate::engine::findings::evaluate::Scope;
 use crate::engine::mutate::config_map::{choose_config_map_policy, patch_config_map};
 use crate::engine::request::kind::RequestKind;
-use crate::engine::request::options::{CachedReads, PriorSource};
+use crate::engine::request::options::{CachedReads, PriorSource, ReviewOptions};
 use crate::engine::request::review::Review;
+use crate::engine::verdict::{Hook, Judged, Request, Verdict};
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::operators::ResourceOperator;
 use crate::patch::ownership::receipt::has_valid_receipt;
@@ -63,6 +67,28 @@ pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Rev
             "the mutating webhook gave no answer, so this update drops what Plimsoll wrote: {dropped}"
         ))),
         Mode::Observe => None,
+    }
+}
+
+/// Turns the denial of a workload that its patch would let pass into `try again`. While the mode changes, a replica that
+/// only observes may have answered the mutation. The findings stay in the message, for a client that gives up.
+pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: &Review, verdict: &mut Verdict) {
+    let Some(denial) = verdict.denial.as_mut().filter(|_| review.kind == RequestKind::Workload) else { return };
+    // A CRD that has dropped the patch would drop it again.
+    if review.operator.is_some() && !FieldMark::from_marked_object(review.received()).waiting.is_empty() {
+        return;
+    }
+    let Some(mutated) = recompute_mutated_object(policies, review) else { return };
+    let request = Request { object: plan::expand_plan_if_present(&Arc::new(mutated)), ..review.request.clone() };
+    let Review { surroundings, now, is_dry_run, client, .. } = *review;
+    let options = ReviewOptions { scope: Scope::FirstWarnings, now, is_dry_run, client, prior: PriorSource::Inventory };
+    let validation = Review::read(Hook::Validate, &request, surroundings, options, CachedReads::default());
+    if !validation.list_validated_findings(policies).iter().any(Judged::is_denied) {
+        let kind = &request.target.kind;
+        *denial = format!(
+            "try again: the mutating webhook has not patched this {kind}, as during a change of mode\n{denial}"
+        );
+        verdict.must_retry = true;
     }
 }
 

@@ -43,7 +43,7 @@ use self::dry_run::downgrade_uncertain_dry_run_denials;
 use self::existing_data::add_withhold_reasons_for_existing_data;
 use self::lower_maxmemory::warn_of_lower_maxmemory;
 use self::missed_mutation::add_withhold_reasons_for_missed_mutation;
-use self::missed_update::{MissedUpdate, check_update_for_missed_mutation};
+use self::missed_update::{MissedUpdate, ask_to_try_again_if_patch_is_missing, check_update_for_missed_mutation};
 use self::missing_config_map::list_findings_for_missing_config_maps;
 use self::neighbours::{collect_findings_of_related_workloads, warn_of_edits_overridden_by_owned_values};
 use self::next_rollout::warn_of_denial_or_fix_at_next_rollout;
@@ -103,7 +103,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
         // The denial omits the findings, because the retry will be mutated and so have different findings.
         Some(MissedUpdate::Denied(denial)) => {
             let lines: Vec<String> = [denial].into_iter().chain(explain_denial_after_pruning(review)).collect();
-            return Verdict { denial: Some(lines.join("\n")), ..Verdict::default() };
+            return Verdict { denial: Some(lines.join("\n")), must_retry: true, ..Verdict::default() };
         }
         Some(MissedUpdate::Warned(warning)) => vec![warning],
         None => Vec::new(),
@@ -130,6 +130,7 @@ pub(crate) fn validate(policies: &Policies, review: &Review) -> Verdict {
     }
     let denial = DenialFormatter { policies, review, quotes: &quotes };
     let mut verdict = build_verdict(judged, warnings, &denial);
+    ask_to_try_again_if_patch_is_missing(policies, review, &mut verdict);
     verdict.audit_annotations.extend(existing.map(|leftover| ("existing".to_owned(), leftover)));
     if review.has_unread_related {
         verdict.audit_annotations.insert("unchecked".to_owned(), "workloads".to_owned());

@@ -30,6 +30,7 @@ mod mark_example;
 mod measured;
 mod measured_pods;
 mod missing_files;
+mod mode_change;
 mod mount_paths;
 mod old_data;
 mod operators;

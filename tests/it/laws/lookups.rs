@@ -91,8 +91,11 @@ impl Replicas {
             let response = serde_json::from_slice::<Value>(&answer.unwrap()).unwrap()["response"].take();
             if response["allowed"] == false {
                 // Flux and kubectl answer Invalid and Conflict by deleting, if they are forced.
-                assert!(response["status"]["code"] == 403 && response["status"]["reason"] == "Forbidden", "{response}");
-                return Err(response["status"]["message"].as_str().unwrap().to_owned());
+                let (status, message) = (&response["status"], response["status"]["message"].as_str().unwrap());
+                let (code, reason) =
+                    if message.starts_with("try again") { (429, "TooManyRequests") } else { (403, "Forbidden") };
+                assert!(status["code"] == code && status["reason"] == reason, "{response}");
+                return Err(message.to_owned());
             }
             if let Some(patch) = response["patch"].as_str() {
                 let patch = base64::Engine::decode(&base64::prelude::BASE64_STANDARD, patch).unwrap();
