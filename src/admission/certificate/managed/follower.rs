@@ -22,6 +22,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(20);
 /// The time for which a problem must last before it is logged. A first start or a repair passes through several
 /// harmless problem states within a second.
 const LOG_DELAY: Duration = Duration::from_secs(2);
+/// The time for which a replica stays ready although no `caBundle` trusts it. The leader repairs that with a few writes,
+/// and an unready replica would add a round of probes and endpoints to the outage.
+pub(super) const REPAIR_SECONDS: i64 = 30;
 
 /// The certificate that a replica serves, and whether the replica is ready.
 #[derive(Default)]
@@ -29,6 +32,8 @@ pub(super) struct ReplicaCertificateState {
     /// The served certificate with its key; `None` until the Secret has contained a usable certificate.
     pub(super) pair: Option<CertifiedKey>,
     pub(super) is_ready: bool,
+    /// The Unix time since which no webhook trusts the served certificate.
+    untrusted_since: Option<i64>,
 }
 
 impl ReplicaCertificateState {
@@ -52,7 +57,9 @@ impl ReplicaCertificateState {
         }
         // A replica that is already ready stays ready while some webhooks trust its certificate, so that one wrong
         // `caBundle` does not break the other webhooks.
-        self.is_ready = trust == WebhookTrust::All || (self.is_ready && trust == WebhookTrust::Some);
+        self.untrusted_since = (trust == WebhookTrust::None).then(|| self.untrusted_since.unwrap_or(now));
+        let may_stay_ready = self.untrusted_since.is_none_or(|since| now < since + REPAIR_SECONDS);
+        self.is_ready = trust == WebhookTrust::All || (self.is_ready && may_stay_ready);
         is_replaced
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rustls::sign::CertifiedKey;
 use tokio::time::Instant;
 
-use super::follower::ReplicaCertificateState;
+use super::follower::{REPAIR_SECONDS, ReplicaCertificateState};
 use super::guard::AnsweredPaths;
 use super::issue::{
     CA_LIFETIME_SECONDS, SecretChange, build_change_replacing_ca_bundle, generate_certificate_authority,
@@ -281,6 +281,11 @@ fn a_wrong_bundle_is_replaced_and_the_certificate_stays() {
         let served = cluster.served_certificate();
         cluster.set_ca_bundles(wrong);
         cluster.sync_replica();
+        cluster.advance_clock(REPAIR_SECONDS - 1);
+        cluster.sync_replica();
+        assert!(cluster.replica.is_ready);
+        cluster.advance_clock(1);
+        cluster.sync_replica();
         assert!(!cluster.replica.is_ready);
         assert_eq!(cluster.run_steps_until_idle(), ["publish"]);
         assert!(
@@ -323,8 +328,10 @@ fn an_inherited_authority_is_trusted_until_the_first_renewal() {
 #[test]
 fn an_expired_authority_is_replaced_without_waiting() {
     let mut cluster = Cluster::with_issued_certificate();
-    cluster.advance_clock(CA_LIFETIME_SECONDS);
-    cluster.sync_replica();
+    for seconds in [CA_LIFETIME_SECONDS, REPAIR_SECONDS] {
+        cluster.advance_clock(seconds);
+        cluster.sync_replica();
+    }
     assert!(!cluster.replica.is_ready);
     assert_eq!(cluster.run_steps_until_idle(), ["add", "publish", "issue", "paths"]);
     assert!(cluster.replica.is_ready && cluster.count_published_authorities() == 1);
