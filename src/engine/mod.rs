@@ -32,6 +32,7 @@ mod capacity;
 mod changes;
 mod children;
 mod decide;
+mod drift;
 mod failed_lookups;
 mod findings;
 mod history;
@@ -60,6 +61,7 @@ mod verdict;
 pub(crate) use self::adoption::{PendingAdoption, takes_adopted_maxmemory};
 pub(crate) use self::changes::{changed_paths, differ_only_in_owned_values};
 pub(crate) use self::children::OwnerRelation;
+pub(crate) use self::drift::{COMPARE_OPTIONS, Drift, SERVER_SIDE_DIFF};
 pub(crate) use self::judge::alternatives::{Alternative, FixTrust};
 pub(crate) use self::judge::change::judge_manifest_change;
 #[doc(hidden)]

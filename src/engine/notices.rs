@@ -5,6 +5,7 @@
 
 use serde_json::Value;
 
+use super::drift::Drift;
 use super::message;
 use super::message::warning::warn_of_unfixed_finding;
 use super::request::kind::{RequestKind, is_sent_by_redis_operator};
@@ -41,6 +42,7 @@ impl Notices {
         }
         let new_values_mark = list_newly_owned_values(request, &RequestMarks::read(request));
         let mut warnings = verdict.all_warnings.as_ref().unwrap_or(&verdict.warnings).clone();
+        warnings.splice(..0, Drift::find(&request.object, &request.user).map(|drift| drift.describe()));
         for finding in find_findings_tied_to_added_directives(&new_values_mark, verdict) {
             warnings.extend(warn_of_unfixed_finding(finding, &request.target));
         }

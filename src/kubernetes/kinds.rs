@@ -239,6 +239,10 @@ impl Kind {
     pub(crate) const NODE: Self =
         Self { namespaced: false, ..Self::new("v1", "Node", "nodes", KindRole::Surroundings) };
 
+    /// Argo CD's `Application`, which an audit reads only to confirm a drift. `KINDS` omits it.
+    pub(crate) const ARGO_APPLICATION: Self =
+        Self::new("argoproj.io/v1alpha1", "Application", "applications", KindRole::Surroundings);
+
     /// The Kubernetes kind `Event`. The table `KINDS` omits it, because an audit reads only the Events of workloads
     /// that lack ready Pods.
     pub(crate) const EVENT: Self = Self::new("v1", "Event", "events", KindRole::Surroundings);

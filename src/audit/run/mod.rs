@@ -2,6 +2,7 @@
 
 mod batches;
 mod clues;
+mod drift;
 mod forecast;
 mod repairs;
 mod session;
@@ -12,10 +13,12 @@ pub(crate) use self::repairs::dry_run_fixes;
 pub(crate) use self::session::ClusterSession;
 
 use self::batches::AuditResults;
+use self::drift::describe_drifts;
 use self::forecast::list_namespace_modes;
 use crate::audit::dropped_values::add_dropped_values;
 use crate::check::{judge_server_without_object, list_findings_on_exceptions};
 use crate::cluster::ReadError;
+use crate::engine::Drift;
 use crate::manifests::{ManifestSet, ManifestWorkload, report_namespace_labels_missing_for_workloads};
 use crate::report::{RunReport, WorkloadHistory};
 use crate::yaml::Diagnostic;
@@ -93,11 +96,17 @@ impl AuditRun<'_> {
         };
         let mut audited = AuditResults::default();
         audited.cause_search.reads_logs = self.reads_logs;
+        let mut drifts = Vec::new();
         for batch in &batches {
             let mut workloads = set.parse_redis_workloads_of_batch(batch, self.policies);
             command.retain_selected_workloads(&mut workloads)?;
             for workload in &mut workloads {
                 add_dropped_values(workload, &self.pods, self.policies);
+                if workload.is_plain_or_first_component() {
+                    drifts.extend(
+                        Drift::find(workload.written_object(), "").map(|drift| (workload.name().clone(), drift)),
+                    );
+                }
             }
             let queried = command.query_running_servers(&mut workloads)?;
             audited.add_incident_histories(self, &set, &workloads, queried);
@@ -108,6 +117,7 @@ impl AuditRun<'_> {
             audited.add_findings_and_forecast(self, &set, workloads);
             set.free_json_that_can_be_parsed_again();
         }
+        command.print_diagnostics(&describe_drifts(&drifts, self.session.as_ref()));
         if batches.len() > 1 {
             audited.sort_in_input_order(&set);
         }

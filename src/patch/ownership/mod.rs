@@ -4,6 +4,7 @@
 mod annotation;
 mod chart_values;
 pub(super) mod digests;
+pub(crate) mod drift;
 mod earlier_revision;
 mod follow;
 pub(crate) mod mark;

@@ -7,7 +7,7 @@ use super::resubmitted::take_out_resubmitted;
 
 /// The lists in a Pod template that the API server merges element by element, each with its merge key (`patchMergeKey`
 /// in the Kubernetes API reference). All other lists are replaced whole.
-const MERGED_LISTS: [(&str, &str); 5] = [
+pub(super) const MERGED_LISTS: [(&str, &str); 5] = [
     ("containers", "name"),
     ("initContainers", "name"),
     ("env", "name"),
