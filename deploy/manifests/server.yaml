@@ -59,6 +59,8 @@ spec:
             # The RedisPolicy objects of the cluster hold, and where none matches the profile bounded.
             - serve
             - --exceptions-in=plimsoll-system
+            # An older image never becomes ready, so the running replicas stay.
+            - --min-version=0.13
             # Readiness ends first; Services need some seconds to notice.
             - --shutdown-delay=5
             - --log-format=json

@@ -74,6 +74,10 @@ pub(crate) struct ServeCommand {
     /// Write no Events for the fixes and warnings of requests that service accounts send.
     #[arg(long, env = "PLIMSOLL_NO_EVENTS")]
     no_events: bool,
+    /// Refuse to start if this program is older than this version, such as 0.13. An image that is too old then never becomes ready.
+    #[arg(long, env = "PLIMSOLL_MIN_VERSION", value_name = "VERSION", value_parser = parse_min_version)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    min_version: Option<String>,
     /// Print the effective configuration as JSON, and exit.
     #[arg(long)]
     #[serde(skip)]
@@ -212,6 +216,16 @@ async fn release_certificate_lease(leader: Option<CertificateLeader>) {
 struct MemoryBudgetError;
 
 /// Parses `--memory-budget`, a Kubernetes quantity such as `48Mi`, into bytes.
+fn parse_min_version(text: &str) -> Result<String, String> {
+    let parse = |version: &str| version.split('.').map(str::parse).collect::<Result<Vec<u32>, _>>().ok();
+    let own = env!("CARGO_PKG_VERSION");
+    match parse(text) {
+        None => Err("write a version, such as 0.13".to_owned()),
+        least if parse(own) < least => Err(format!("this program is {own}; use the image of {text} or later")),
+        Some(_) => Ok(text.to_owned()),
+    }
+}
+
 fn parse_memory_budget(text: &str) -> Result<usize, MemoryBudgetError> {
     let bytes = Quantity::parse(text).ok().and_then(|amount| usize::try_from(amount.bytes()?).ok());
     bytes.filter(|bytes| *bytes >= MIN_MEMORY_BUDGET).ok_or(MemoryBudgetError)
@@ -276,5 +290,13 @@ mod tests {
             "apiVersion: plimsoll.dev/v1alpha1\nkind: RedisPolicy\nmetadata: {name: mine}\nspec:\n  extends: strict\n";
         fs::write(&file, text).unwrap();
         refuses(&["--policy", file.to_str().unwrap()], "mine.yaml:5:12: spec.extends: `strict` is not allowed");
+    }
+
+    #[test]
+    fn a_program_starts_only_from_its_min_version_on() {
+        let own = concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"));
+        for (version, starts) in [("0.9", true), (own, true), ("0.100", false), ("100.0", false), ("new", false)] {
+            assert_eq!(parse_min_version(version).is_ok(), starts, "{version}");
+        }
     }
 }

@@ -2,6 +2,14 @@
 {{- if not (regexMatch "^([0-9]{1,4}[.][0-9]{1,4}|latest)?$" (toString .Values.ruleset)) -}}
   {{- fail (printf "ruleset: write a number, such as %s, or leave it empty" (include "plimsoll.ruleset" .)) -}}
 {{- end -}}
+{{- $tag := toString .Values.image.tag -}}
+{{- if and (not .Values.image.digest) (regexMatch "^v?(0|[1-9][0-9]{0,3})([.](0|[1-9][0-9]{0,3})){2}$" $tag) -}}
+  {{- if semverCompare (print "<" (include "plimsoll.minVersion" .) ".0") $tag -}}
+    {{- fail (print
+      "image.tag names the version " $tag ", but this chart needs " (include "plimsoll.minVersion" .) " or later. Nothing was changed.\n"
+      "To upgrade, build the new image and set image.tag to its tag. To go back to " $tag ", use the chart of that version.") -}}
+  {{- end -}}
+{{- end -}}
 {{- $certificates := .Values.certificates -}}
 {{- if eq $certificates.source "secret" -}}
   {{- if not $certificates.secret.name -}}
@@ -59,7 +67,7 @@
   {{- end -}}
 {{- end -}}
 {{- range .Values.extraArgs -}}
-  {{- if regexMatch "^--(mode|enforce-label|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|shutdown-delay|log-format)($|=)" . -}}
+  {{- if regexMatch "^--(mode|enforce-label|profile|ruleset|write-to|listen|metrics-listen|tls-[a-z]+|webhook-configuration|min-version|shutdown-delay|log-format)($|=)" . -}}
     {{- fail (printf "extraArgs: %s is set by the chart; only the values mode, enforceLabel, profile, ruleset, ports and certificates change its arguments" .) -}}
   {{- end -}}
 {{- end -}}

@@ -27,6 +27,8 @@ use crate::policy::{Mode, Policies, WebhookNamespaceSelectors, labels_of};
 
 const REDIS: &str = include_str!("redis.yaml");
 const INVALID_EXCEPTION: &str = include_str!("exception.yaml");
+const UNKNOWN_PATH: &str = "a replica does not know the webhook's secret path, so its image is older than the chart or the \
+                            manifests; roll out the image of their version, or roll them back";
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -144,7 +146,14 @@ async fn create_redis_as_dry_run(client: &Client, namespace: &str, manifest: &st
 async fn detect_webhook_mode_with_evidence(client: &Client, namespace: &str) -> Result<(Mode, String), CliError> {
     let redis = create_redis_as_dry_run(client, namespace, REDIS).await?;
     if !redis.status.is_success() {
-        return Err(CliError::Run(format!("the dry run of a Redis was refused: {}", redis.error_message())));
+        let message = redis.error_message();
+        let is_unknown_path =
+            message.contains("plimsoll.dev\": failed to call webhook: the server could not find the requested");
+        return Err(CliError::Run(if is_unknown_path {
+            UNKNOWN_PATH.to_owned()
+        } else {
+            format!("the dry run of a Redis was refused: {message}")
+        }));
     }
     if let Some(maxmemory) = redis.find_maxmemory_argument() {
         return Ok((

@@ -176,6 +176,7 @@ fn the_chart_takes_over_an_installation_with_its_certificate() {
         release.take_over();
         assert_eq!(failure_policy(&cluster), "Fail");
         assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "the running replicas know no token");
+        finish_rollout(&cluster);
         // kubectl set these fields: a server-side apply would conflict with it.
         release.set("mode=warn,excludedNamespaces={legacy}");
         assert_eq!(paths(&cluster, "plimsoll"), [""], "{helm}");
@@ -211,41 +212,38 @@ fn plain_manifest_upgrade_keeps_certificates_and_webhook_removal_keeps_audit() {
     delete_definitions(&cluster);
 }
 
+/// Removes the replicas of earlier revisions, as a node would once the new ones are ready.
+fn finish_rollout(cluster: &ControlPlane) {
+    cluster.kubectl(&["delete", "replicasets", "-n", SYSTEM, "--all", "--cascade=foreground"], "").done();
+}
+
 #[test]
-fn an_upgrade_from_plain_paths_waits_for_the_new_image_and_can_be_rolled_back() {
-    const TEST: &str = "an_upgrade_from_plain_paths_waits_for_the_new_image_and_can_be_rolled_back";
+fn paths_stay_plain_while_an_unproven_replica_runs() {
+    const TEST: &str = "paths_stay_plain_while_an_unproven_replica_runs";
     let Some(cluster) = exclusive(TEST) else { return };
-    let image =
-        || cluster.get("deployment", SYSTEM, "plimsoll")["spec"]["template"]["spec"]["containers"][0]["image"].take();
     for helm in helms(TEST) {
         let release = ChartRelease::usual(&cluster, helm);
-        release.run("install", &[CHART_0_11, "--create-namespace"]).done();
-        let pinned = release.run("upgrade", &[CHART, "--set=image.tag=0.11.0"]);
-        assert!(!pinned.ok && pinned.stderr.contains("needs the image of 0.12.0"), "{}", pinned.stderr);
-        let refused = release.run("upgrade", &[CHART]);
-        assert!(!refused.ok && image() == "plimsoll:0.11.0", "{}", refused.stdout);
-        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS);
-        run_printed(&cluster, &refused.stderr, "set image");
-        wait_until("the controller to see the image", PATIENCE, || {
-            let deployment = cluster.get("deployment", SYSTEM, "plimsoll");
-            let is_seen = deployment["status"]["observedGeneration"] == deployment["metadata"]["generation"];
-            if is_seen { Ok(()) } else { Err(deployment["status"].to_string()) }
-        });
-        let notes = release.run("upgrade", &[CHART]).done();
-        assert_eq!(paths(&cluster, "plimsoll"), [""], "{helm}");
-        assert_eq!(notes.contains("managedFields"), helm == "helm4", "{notes}");
-        if helm == "helm4" {
-            run_printed(&cluster, &notes, "managedFields");
-        }
-        release.set("image.tag=next");
+        release.run("install", &[CHART_0_11, "--create-namespace", "--set=image.tag=build-417"]).done();
+        await_pods(&cluster);
+        let upgrade = || release.run("upgrade", &[CHART, "--reset-then-reuse-values"]).done();
+        upgrade();
+        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "{helm}");
+        cluster.kubectl(&["delete", &CONFIGURATIONS.join(","), "plimsoll"], "").done();
+        let notes = upgrade();
+        assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "{helm}: after the off switch");
 
+        finish_rollout(&cluster);
+        run_printed(&cluster, &notes, "--for=delete");
+        assert!(!upgrade().contains("stay plain"), "{helm}");
+        assert_eq!(paths(&cluster, "plimsoll"), [""], "{helm}");
         release.run("rollback", &["1"]).done();
         assert_eq!(paths(&cluster, "plimsoll"), PLAIN_PATHS, "{helm}");
-        assert_eq!(image(), "plimsoll:0.11.0", "{helm}");
-        cluster.kubectl(&["delete", &CONFIGURATIONS.join(","), "plimsoll"], "").done();
-        assert!(release.run("upgrade", &[CHART]).stderr.contains("set image"), "{helm}: after the off switch");
         release.run("uninstall", &[]).done();
         await_nothing_installed(&cluster);
         delete_definitions(&cluster);
     }
+}
+
+fn await_pods(cluster: &ControlPlane) {
+    wait_until("the webhook's Pods", PATIENCE, || cluster.list("pods", SYSTEM)?.pop().ok_or("none".to_owned()));
 }

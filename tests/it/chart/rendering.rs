@@ -138,6 +138,23 @@ fn the_chart_has_the_version_ruleset_and_profiles_of_the_program() {
 }
 
 #[test]
+fn the_tag_of_an_older_version_is_refused_without_a_cluster() {
+    for helm in helms("the_tag_of_an_older_version_is_refused_without_a_cluster") {
+        for (tag, is_old) in [
+            ("0.11.0", true),
+            ("v0.12.0", true),
+            (env!("CARGO_PKG_VERSION"), false),
+            ("1.0.0", false),
+            ("build-417", false),
+            ("2027.01.04", false),
+        ] {
+            let ran = template(helm, "plimsoll", "guard", &["--set", &format!("image.tag={tag}")]);
+            assert!(ran.ok != is_old && ran.stderr.contains("but this chart needs") == is_old, "{tag}: {}", ran.stderr);
+        }
+    }
+}
+
+#[test]
 fn the_newest_ruleset_needs_no_quotes() {
     let values = format!("ruleset={NEWEST_RULESET},policies.all.ruleset={NEWEST_RULESET}");
     for helm in helms("the_newest_ruleset_needs_no_quotes") {

@@ -5,8 +5,11 @@ kind: MutatingWebhookConfiguration
 metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
-  # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
-  annotations: {admissions.enforcer/disabled: "true"}
+  annotations:
+    # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
+    admissions.enforcer/disabled: "true"
+    # Argo CD then changes this only after the replicas have rolled out, and deletes it before them.
+    argocd.argoproj.io/sync-wave: "1"
 webhooks:
   # Patches workloads.
   - name: workloads.mutate.plimsoll.dev
@@ -578,8 +581,11 @@ kind: ValidatingWebhookConfiguration
 metadata:
   name: plimsoll
   labels: {app.kubernetes.io/name: plimsoll}
-  # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
-  annotations: {admissions.enforcer/disabled: "true"}
+  annotations:
+    # AKS would edit each namespaceSelector, and the next server-side apply would conflict with that.
+    admissions.enforcer/disabled: "true"
+    # Argo CD then changes this only after the replicas have rolled out, and deletes it before them.
+    argocd.argoproj.io/sync-wave: "1"
 webhooks:
   # Judges workloads that may start a server, and refuses an update that would drop what Plimsoll wrote.
   - name: workloads.validate.plimsoll.dev
@@ -1254,7 +1260,9 @@ webhooks:
           size(object.metadata.?labels.orValue({})) > 500 || object.metadata.?labels.orValue({}).exists(k,
           object.metadata.labels[k].matches('redis|valkey|keydb')) || size(object.?data.orValue({})) > 1000 ||
           object.?data.orValue({}).exists(k, k.matches('redis|valkey|keydb|sentinel|AOF_ENABLED') || (k.endsWith('.conf') &&
-          !object.data[k].contains('{')) || object.data[k].contains('maxmemory') || object.data[k].contains('appendonly'))
+          !object.data[k].contains('{')) || object.data[k].contains('maxmemory') || object.data[k].contains('appendonly')) || (oldObject !=
+          null && size(oldObject.?data.orValue({})) <= 1000 && oldObject.?data.orValue({}).exists(k,
+          oldObject.data[k].contains('maxmemory')))
       - name: not-argo-diff
         expression: >-
           !(request.?dryRun.orValue(false) && request.?options.?fieldManager.orValue('') == 'argocd-controller')

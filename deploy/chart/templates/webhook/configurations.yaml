@@ -3,7 +3,7 @@
 {{- /* Without the release's namespace, a webhook that is down could refuse its own repair. */}}
 {{- $excluded := concat (list "kube-system" .Release.Namespace) (default list .Values.excludedNamespaces) | uniq }}
 {{- $hasTokens := and (eq .Values.certificates.source "self-managed") (not (include "plimsoll.keepsPlainPaths" .)) }}
-{{- if $hasTokens }}{{ include "plimsoll.requireReplicasThatKnowTokens" . }}{{ end }}
+{{- $wave := "argocd.argoproj.io/sync-wave" }}
 {{- range .Files.Get "files/manifests/webhooks.yaml" | splitList "\n---" }}
 {{- $configuration := fromYaml . }}
 {{- $stored := dig "webhooks" list (lookup $configuration.apiVersion $configuration.kind "" $name) }}
@@ -69,10 +69,24 @@ apiVersion: {{ $configuration.apiVersion }}
 kind: {{ $configuration.kind }}
 metadata:
   {{- $annotations := $configuration.metadata.annotations }}
+  {{- $_ := set $annotations $wave (get (default dict $.Values.commonAnnotations) $wave | atoi | add1 | toString) }}
   {{- if eq $.Values.certificates.source "cert-manager" }}
   {{- $_ := set $annotations "cert-manager.io/inject-ca-from" (printf "%s/%s-tls" $.Release.Namespace $name) }}
   {{- end }}
   {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "" (dict "annotations" $annotations)) | nindent 2 }}
 {{ dict "webhooks" $webhooks | toYaml }}
+{{- end }}
+{{- /*
+Helm 3 would delete the Service first, and the configurations last. It deletes a hook's object before and after the hook, so these
+remove them in time, without a Pod. Helm 4 and Argo CD keep the right order, and would take the hooks for duplicates.
+*/}}
+{{- if and (include "plimsoll.seesCluster" .) (hasPrefix "v3" .Capabilities.HelmVersion.Version) }}
+{{- range $weight, $kind := list "ValidatingWebhookConfiguration" "MutatingWebhookConfiguration" }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  {{- include "plimsoll.clusterMetadata" (list $ "plimsoll" "" (dict "annotations" (include "plimsoll.hook" (list "pre-delete" $weight) | fromYaml))) | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -71,6 +71,7 @@ spec:
             - --enforce-label={{ . }}
             {{- end }}
             {{- include "plimsoll.profileArgs" . | nindent 12 }}
+            - --min-version={{ include "plimsoll.minVersion" . }}
             - --shutdown-delay=5
             - --log-format=json
             {{- if $isSelfManaged }}
