@@ -7,7 +7,7 @@
 
 .PHONY: try image dist
 .PHONY: test test-slow test-all test-dist bless bless-cluster bench bench-hostile bench-cluster bench-nodes bench-audit bench-check bench-report bench-soak bench-survival fuzz
-.PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew terraform coredns prometheus sarif-schema nothing-left-out
+.PHONY: programs control-plane kubernetes-from-source debian-packages servers newest-servers kustomize krew terraform coredns argocd prometheus sarif-schema nothing-left-out
 
 # A test or script that this machine can't run adds a line to this file instead of failing; `make test` prints them last.
 # .ci/run names a file of its own.
@@ -32,7 +32,7 @@ test: control-plane newest-servers kustomize
 test-slow: programs
 	@tests/suite.py slow
 
-test-all: programs
+test-all: programs argocd
 	@. .ci/build.sh && tests/suite.py long $(STAGES)
 
 test-dist: programs
@@ -114,7 +114,7 @@ control-plane: | nothing-left-out
 kubernetes-from-source: | nothing-left-out
 	@tests/programs/install.sh kubernetes-newest
 
-servers newest-servers kustomize krew terraform coredns prometheus: | nothing-left-out
+servers newest-servers kustomize krew terraform coredns argocd prometheus: | nothing-left-out
 	@tests/programs/install.sh $@
 
 debian-packages: | nothing-left-out

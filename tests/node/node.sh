@@ -102,8 +102,9 @@ fi
 containerd --config "$folder/containerd.toml" >"$folder/containerd.log" 2>&1 &
 NODE_NAME=$name "$here/image.sh" "$folder/image" "$plimsoll" "$folder/bin/redis_exporter" >"$folder/image.log" 2>&1
 until ctr --address /run/containerd/containerd.sock version >/dev/null 2>&1; do sleep 0.1; done
-# PLIMSOLL_RELEASED_IMAGE may name the archive of the last release, for the test of an upgrade.
-for tar in "$folder"/image/*.image.tar ${PLIMSOLL_RELEASED_IMAGE:+"$PLIMSOLL_RELEASED_IMAGE"}; do
+# PLIMSOLL_RELEASED_IMAGE may name the archives of earlier releases, with colons between them, for the tests of an upgrade.
+IFS=: read -ra released <<<"${PLIMSOLL_RELEASED_IMAGE:-}"
+for tar in "$folder"/image/*.image.tar "${released[@]}"; do
     ctr --address /run/containerd/containerd.sock -n k8s.io images import \
         --snapshotter "$snapshotter" "$tar" >>"$folder/image.log" 2>&1
 done

@@ -8,6 +8,7 @@
 #   newest-servers      only the newest Redis and the newest Valkey
 #   kustomize, krew     these clients
 #   terraform           Terraform and its provider for Kubernetes
+#   argocd              Argo CD, whose one program is also its controller and its repo server
 #   coredns             the node's DNS
 #   prometheus          prometheus, promtool and redis_exporter out of Debian's packages
 #   linters             shellcheck, ruff, mypy, cargo-deny and actionlint
@@ -128,6 +129,7 @@ for what in "$@"; do
         kustomize) from_conda kustomize || left_out "Kustomize: it needs micromamba on Linux x86-64" ;;
         terraform) from_conda terraform || left_out "Terraform: it needs micromamba on Linux x86-64" ;;
         coredns) from_conda coredns || left_out "CoreDNS: it needs micromamba on Linux x86-64" ;;
+        argocd) from_conda argocd || left_out "Argo CD: it needs micromamba on Linux x86-64" ;;
         krew) from_conda kubectl-krew || left_out "Krew: it needs micromamba on Linux x86-64" ;;
         kubernetes-oldest) kubernetes_from_conda 2 || left_out "the oldest Kubernetes: it needs micromamba on Linux x86-64" ;;
         kubernetes-newest) kubernetes_from_go || left_out "the newest Kubernetes: it needs Go" ;;

@@ -22,7 +22,7 @@ pub(super) const REDIS_POD: &str = "ledger-master-0";
 /// 0.75 of its limit of 256Mi.
 pub(super) const MAXMEMORY: &str = "201326592";
 /// 116mb, which leaves room for a fork under the profile `bounded`.
-const BOUNDED_MAXMEMORY: &str = "121634816";
+pub(super) const BOUNDED_MAXMEMORY: &str = "121634816";
 const WEBHOOK_PODS: &str = "app.kubernetes.io/name=plimsoll";
 /// The least number of creates around each disturbance.
 const CREATES: usize = 300;
@@ -102,6 +102,7 @@ impl<'a> Redis<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Losses {
     attempts: usize,
+    retries: usize,
     pub(super) refused: Vec<String>,
     pub(super) unpatched: usize,
 }
@@ -122,6 +123,20 @@ impl Proxy {
         let server = Server::start("kubectl-proxy", &command, folder.path()).unwrap();
         wait_until("kubectl proxy", PATIENCE, || UnixStream::connect(&socket).map_err(|error| error.to_string()));
         Self { socket, _server: server, _folder: folder }
+    }
+
+    /// Repeats a request as client-go does, which kubectl, Helm, Argo CD and Flux use.
+    fn post_with_retries(&self, path: &str, object: &Value, retries: &mut usize) -> String {
+        let mut answer = self.post(path, object);
+        for _ in 0..10 {
+            if !answer.starts_with("HTTP/1.0 429") || !answer.contains("Retry-After: 1\r") {
+                break;
+            }
+            *retries += 1;
+            std::thread::park_timeout(Duration::from_secs(1));
+            answer = self.post(path, object);
+        }
+        answer
     }
 
     /// Returns the whole answer, with its head.
@@ -149,7 +164,7 @@ pub(super) fn create_during(
         while !disturbing.is_finished() || losses.attempts < CREATES {
             losses.attempts += 1;
             let set = statefulset(&format!("set-{}", losses.attempts)).label("app", "redis").replicas(0).limit("128Mi");
-            let answer = proxy.post(&path, &set.build());
+            let answer = proxy.post_with_retries(&path, &set.build(), &mut losses.retries);
             if !answer.starts_with("HTTP/1.0 201") {
                 losses.refused.push(answer);
             } else if !answer.contains(&format!(r#""--maxmemory","{maxmemory}""#)) {
@@ -160,6 +175,8 @@ pub(super) fn create_during(
         }
     });
     cluster.kubectl(&["delete", "--raw", &path], "").done();
+    let Losses { attempts, retries, refused, unpatched } = &losses;
+    eprintln!("{namespace}: {attempts} creates, {retries} retries, {} refused, {unpatched} unpatched", refused.len());
     losses
 }
 
@@ -238,13 +255,18 @@ for path in sys.argv[2:]:
     }
 }
 
+#[track_caller]
+pub(super) fn ctr(node: &Node, words: &[&str]) -> String {
+    let mut ctr = std::process::Command::new("nsenter");
+    run(ctr.arg(format!("--mount=/proc/{}/ns/mnt", node.pid)).args(["--", "ctr", "-n", "k8s.io"]).args(words), "")
+        .done()
+}
+
 /// Sends SIGKILL to one replica, and waits until it is back.
 fn kill_replica(node: &Node, release: &ChartRelease) {
     let pod = await_replicas(release).remove(0);
     let id = pod["status"]["containerStatuses"][0]["containerID"].as_str().unwrap().trim_start_matches("containerd://");
-    let mut kill = std::process::Command::new("nsenter");
-    kill.arg(format!("--mount=/proc/{}/ns/mnt", node.pid));
-    run(kill.args(["--", "ctr", "-n", "k8s.io", "task", "kill", "--signal", "SIGKILL", id]), "").done();
+    ctr(node, &["task", "kill", "--signal", "SIGKILL", id]);
     wait_until("the replica to restart", PATIENCE, || {
         let seen = node.cluster.try_get("pod", SYSTEM, pod["metadata"]["name"].as_str().unwrap())?;
         let container = &seen["status"]["containerStatuses"][0];

@@ -4,6 +4,7 @@
 //! own, since a scheduler would start the Pods of all the other tests too.
 
 mod adopt;
+mod argo;
 mod budgets;
 mod charts;
 mod deployments;

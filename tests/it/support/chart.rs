@@ -21,6 +21,8 @@ pub(crate) const RELEASED_CHART: &str =
 /// The same for the last release whose paths had no token.
 pub(crate) const CHART_0_11: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/installation/plimsoll-0.11.0.tgz");
+pub(crate) const CHART_0_12: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/installation/plimsoll-0.12.0.tgz");
 pub(crate) const SYSTEM: &str = "plimsoll-system";
 pub(crate) const CONFIGURATIONS: [&str; 2] = ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"];
 
@@ -84,6 +86,7 @@ pub(crate) fn run_documented(cluster: &ControlPlane, program: &str, page: &str, 
     let line = text.lines().filter(is_command).find(|line| line.contains(part));
     let line = line.unwrap_or_else(|| panic!("{page} has no command with `{part}`"));
     let words: Vec<&str> = line.split_whitespace().skip(1).take_while(|word| *word != "#").collect();
+    let words: Vec<&str> = words.into_iter().map(|word| if word == "\"$CHART\"" { CHART } else { word }).collect();
     run(cluster.command(program, &words).args(more).current_dir(root()), "").done();
 }
 

@@ -63,7 +63,7 @@ pub(crate) fn tool(name: &str) -> Result<PathBuf, String> {
     found.ok_or_else(|| format!("{name} is absent; run `make programs`"))
 }
 
-/// Finds Kustomize or Krew. They are apart from the control plane, whose folder tests put on `PATH`.
+/// Finds Kustomize, Krew or Argo CD. They are apart from the control plane, whose folder tests put on `PATH`.
 pub(crate) fn client(name: &str) -> Result<PathBuf, String> {
     let folder = pinned(&[name]).pop().and_then(|(_, folder)| folder);
     folder.map(|folder| folder.join(name)).ok_or_else(|| format!("{name} is absent; run `make programs`"))
