@@ -10,7 +10,7 @@ use crate::engine::resource::{ComponentModel, Resource};
 use crate::kubernetes::Quantity;
 use crate::kubernetes::capacity::ComponentChanges;
 use crate::patch::Key;
-use crate::patch::ownership::MEMORY_LIMIT_PATH;
+use crate::patch::ownership::{MEMORY_LIMIT_PATH, MarkedObject};
 use crate::policy::{Action, MemorySize};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Existing, Finding, Fix, has_no_maxmemory, may_load_data_at_startup, rule_adds_limit};
@@ -61,7 +61,7 @@ impl<'p> Assessor<'p, '_> {
     fn may_give_back(&self, assessment: &Assessment, key: &Key) -> bool {
         let Assessment { policy, finding, .. } = assessment;
         let is_left_alone = policy.derivation.existing == Existing::Keep
-            && (!self.history.stored.is_some_and(|stored| stored.has_mark())
+            && (!self.history.stored.is_some_and(MarkedObject::has_mark)
                 || policy.action(&finding.rule, finding.severity).1 == Action::Deny);
         !is_left_alone && !self.history.rollback_revision.is_some_and(|revision| revision.gives_up(key))
     }

@@ -20,8 +20,8 @@ use crate::workload::declared_pod_request;
 
 impl Assessor<'_, '_> {
     /// Withholds the fixes that would raise a memory request that must stay as it is. In a rollback, a request is
-    /// raised at most to the value of the restored revision, or of a bound that stays. A withheld finding is not denied if the request is at
-    /// least the stored request, or is the request of a previous revision.
+    /// raised at most to the value of the restored revision, or of a bound that stays. A withheld finding is not denied
+    /// if the request is at least the stored request, or is the request of a previous revision.
     pub(crate) fn withhold_request_raises_for_running_pods(
         &self,
         assessments: &mut [Assessment],
@@ -78,16 +78,7 @@ impl Assessor<'_, '_> {
             };
             let is_bounded = find_maxmemory(self.history.find_old(component), &key.container).is_some();
             let present = stored_request.filter(|_| revision.keeps_bound && is_bounded);
-            let earlier = revision.mark.entries.get(&key);
-            if present > request.max(earlier.and_then(Entry::amount_bytes)) {
-                let present = present.map(|bytes| Quantity::of_bytes(bytes).to_string());
-                cap_request_fix(&mut assessment.finding, &present.into(), "it");
-            } else if let Some(entry) = earlier.filter(|entry| request < entry.amount_bytes()) {
-                cap_request_fix(&mut assessment.finding, &entry.set, "this revision");
-            } else {
-                assessment.withhold_fix_as_risky("this revision ran with it", false);
-                assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
-            }
+            cap_request_at_rollback(assessment, request, present, revision.mark.entries.get(&key));
         }
     }
 
@@ -132,6 +123,24 @@ impl Assessor<'_, '_> {
             &self.read_owned_operator_fields(resource).owned,
         );
         ParsedMark::from_content(&component.object, MarkContent { listed, ..MarkContent::default() }).owned
+    }
+}
+
+/// Lets a rollback raise `request` to the higher of the `present` one that stays, and the `earlier` one of its revision.
+fn cap_request_at_rollback(
+    assessment: &mut Assessment,
+    request: Option<u64>,
+    present: Option<u64>,
+    earlier: Option<&Entry>,
+) {
+    if present > request.max(earlier.and_then(Entry::amount_bytes)) {
+        let present = present.map(|bytes| Quantity::of_bytes(bytes).to_string());
+        cap_request_fix(&mut assessment.finding, &present.into(), "it");
+    } else if let Some(entry) = earlier.filter(|entry| request < entry.amount_bytes()) {
+        cap_request_fix(&mut assessment.finding, &entry.set, "this revision");
+    } else {
+        assessment.withhold_fix_as_risky("this revision ran with it", false);
+        assessment.add_withhold_reason(WithholdReason::RanWithSameRequest);
     }
 }
 

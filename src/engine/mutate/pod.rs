@@ -48,15 +48,12 @@ pub(crate) fn adjust_directives_to_limits_of_new_pod(policies: &Policies, review
         facts.past.marked = Earlier::from_entry(mark.entries.get(key)?);
         Some(size::format_redis_size(choose(&facts).into_written()?.bytes))
     });
-    let is_bounded = match find_owning_operator_resource(owner) {
-        Some(resource) => {
-            let started = with_start_value(policies, review, owner, &resource, &object);
-            started.is_some_and(|started| std::mem::replace(&mut object, started) != object)
-        }
-        None => {
-            let is_adopted = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
-            add_last_maxmemory(&new_pod, pod, &mut object) || is_adopted
-        }
+    let is_bounded = if let Some(resource) = find_owning_operator_resource(owner) {
+        let started = with_start_value(policies, review, owner, &resource, &object);
+        started.is_some_and(|started| std::mem::replace(&mut object, started) != object)
+    } else {
+        let is_adopted = add_adopted_maxmemory(policies, review, pod, owner, &mut object);
+        add_last_maxmemory(&new_pod, pod, &mut object) || is_adopted
     };
     let mut verdict = Verdict { patch: patch::diff(&request.object, &object), ..Verdict::default() };
     if is_adjusted || is_bounded {

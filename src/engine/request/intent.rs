@@ -101,14 +101,7 @@ impl Intent {
                     is_memory_request_lowered(requested.as_ref(), entry, received_mark.entries.get(key), is_edit);
             }
         }
-        let mark_after_takeover = is_taken_over.then(|| {
-            let content = MarkContent { listed: mark, ..stored.mark.content.clone() };
-            let mut after = ParsedMark::from_content(stored.object, content);
-            if let Some(record) = Record::from_mark(&after.content) {
-                after.content.record = Some(record.moved_to(stored, after.with_object(stored.object)).to_json());
-            }
-            Arc::new(after)
-        });
+        let mark_after_takeover = is_taken_over.then(|| Arc::new(build_mark_with_entries(stored, mark)));
         Self {
             is_edit,
             is_apply: sender.is_some_and(Sender::applies_manifest),
@@ -153,6 +146,15 @@ impl Intent {
             update => update,
         }
     }
+}
+
+/// Returns the stored mark with other entries. Its record moves along, since a digest leaves the marked values out.
+fn build_mark_with_entries(stored: MarkedObject, listed: Mark) -> ParsedMark {
+    let mut after = ParsedMark::from_content(stored.object, MarkContent { listed, ..stored.mark.content.clone() });
+    if let Some(record) = Record::from_mark(&after.content) {
+        after.content.record = Some(record.moved_to(stored, after.with_object(stored.object)).to_json());
+    }
+    after
 }
 
 /// Returns true if the sender wants a lower memory request than the one that Plimsoll set, which `entry` records.
