@@ -38,7 +38,7 @@ impl Drift {
     }
 
     pub(crate) fn describe_change(&self) -> String {
-        to_printable_line(&format!("Plimsoll changed {}", self.fields.join(", ")))
+        to_printable_line(&format!("Plimsoll changed `{}`", self.fields.join("` and `")))
     }
 
     /// The sentence for a reader that can't see the Application.
@@ -61,7 +61,7 @@ mod tests {
     use crate::policy::Policies;
 
     /// Returns the drift of a Deployment whose container has these `fields`, once it is patched.
-    fn find_drift(fields: &Value, user: &str, is_applied_by_client: bool) -> Option<Vec<String>> {
+    fn find_drift(fields: &Value, user: &str, is_applied_by_client: bool) -> Vec<String> {
         let mut container = json!({"name": "redis", "image": "redis:7.4.1"});
         json_patch::merge(&mut container, fields);
         let mut object = json!({"apiVersion": "apps/v1", "kind": "Deployment",
@@ -77,7 +77,7 @@ mod tests {
         let policies = Policies::profile("bounded").unwrap();
         let verdict = decide(&policies, Hook::Mutate, &request(&object, None), &Snapshot::complete([]));
         assert!(!verdict.fixed.is_empty());
-        Some(Drift::find(&verdict.apply_to(&object).unwrap(), user)?.fields)
+        Drift::find(&verdict.apply_to(&object).unwrap(), user).map_or_else(Vec::new, |drift| drift.fields)
     }
 
     #[test]
@@ -92,8 +92,8 @@ mod tests {
         ] {
             for is_applied_by_client in [true, false] {
                 let found = find_drift(&fields, "system:serviceaccount:argocd:controller", is_applied_by_client);
-                assert_eq!(found, expected.map(|field| vec![field.to_owned()]), "{fields}");
-                assert_eq!(find_drift(&fields, "system:serviceaccount:flux:controller", is_applied_by_client), None);
+                assert_eq!(found, Vec::from_iter(expected), "{fields}");
+                assert_eq!(find_drift(&fields, "system:serviceaccount:flux:controller", is_applied_by_client), [""; 0]);
             }
         }
     }

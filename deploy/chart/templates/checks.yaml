@@ -2,8 +2,8 @@
 {{- if not (regexMatch "^([0-9]{1,4}[.][0-9]{1,4}|latest)?$" (toString .Values.ruleset)) -}}
   {{- fail (printf "ruleset: write a number, such as %s, or leave it empty" (include "plimsoll.ruleset" .)) -}}
 {{- end -}}
-{{- $tag := toString .Values.image.tag -}}
-{{- if and (not .Values.image.digest) (regexMatch "^v?(0|[1-9][0-9]{0,3})([.](0|[1-9][0-9]{0,3})){2}$" $tag) -}}
+{{- $tag := regexSplit "[-_]" (toString .Values.image.tag) 2 | first -}}
+{{- if and (not .Values.image.digest) (regexMatch "^v?(0|[1-9][0-9]{0,3})([.](0|[1-9][0-9]{0,3})){1,2}$" $tag) -}}
   {{- if semverCompare (print "<" (include "plimsoll.minVersion" .) ".0") $tag -}}
     {{- fail (print
       "image.tag names the version " $tag ", but this chart needs " (include "plimsoll.minVersion" .) " or later. Nothing was changed.\n"

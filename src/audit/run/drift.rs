@@ -1,4 +1,4 @@
-//! Names the workloads that Argo CD shows as OutOfSync because of Plimsoll's patches.
+//! Names the workloads that Argo CD shows as out of sync because of Plimsoll's patches.
 
 use serde_json::Value;
 

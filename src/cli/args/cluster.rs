@@ -57,8 +57,16 @@ pub(crate) struct ConnectedCluster {
 impl ClusterArgs {
     /// Creates the API clients for the cluster. No request is sent yet.
     pub(crate) async fn connect(&self) -> Result<ConnectedCluster, CliError> {
-        let client =
-            self.to_connection_settings().connect().await.map_err(|error| CliError::Usage(error.to_string()))?;
+        self.connect_by(self.to_connection_settings()).await
+    }
+
+    /// Connects with a client that returns a 429 with its message, instead of repeating the request.
+    pub(crate) async fn connect_without_retries(&self) -> Result<ConnectedCluster, CliError> {
+        self.connect_by(Connection { retries: false, ..self.to_connection_settings() }).await
+    }
+
+    async fn connect_by(&self, connection: Connection) -> Result<ConnectedCluster, CliError> {
+        let client = connection.connect().await.map_err(|error| CliError::Usage(error.to_string()))?;
         let namespace = client.default_namespace().to_owned();
         let reader = ClusterReader::new(client.clone(), self.request_timeout.0);
         Ok(ConnectedCluster { client, reader, namespace })

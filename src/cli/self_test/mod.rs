@@ -62,7 +62,7 @@ impl SelfTestCommand {
     /// Prints the webhook's mode with the evidence for it, or fails with the error of the last attempt.
     pub(crate) fn run(self) -> Result<ExitCode, CliError> {
         let proof = block_on(async {
-            let cluster = self.cluster.connect().await?;
+            let cluster = self.cluster.connect_without_retries().await?;
             let namespace = self.namespace.clone().unwrap_or(cluster.namespace);
             let by_label = read_mode_from_namespace_labels(&cluster.reader, &namespace).await;
             let expected = self.mode.map(Mode::from).or(by_label);
@@ -132,7 +132,9 @@ async fn describe_enforcement(client: &Client, namespace: &str, evidence: &str) 
                  profile bounded gives it one."
             ));
         }
-        None if redis.status.is_client_error() => "is refused".to_owned(),
+        None if redis.status.is_client_error() && redis.status != StatusCode::TOO_MANY_REQUESTS => {
+            "is refused".to_owned()
+        }
         None => return Err(CliError::Run(format!("the dry run of a Redis failed: {}", redis.error_message()))),
     };
     Ok(format!("ok, mode enforce: {evidence}\nA Redis that names no memory {outcome}."))

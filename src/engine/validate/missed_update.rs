@@ -5,6 +5,7 @@
 //! computed here. Only the values that this mutation would keep count as dropped, because an exception or the user's
 //! own setting may rightly remove a value.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -71,9 +72,11 @@ pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Rev
 }
 
 /// Turns the denial of a workload that its patch would let pass into `try again`. While the mode changes, a replica that
-/// only observes may have answered the mutation. The findings stay in the message, for a client that gives up.
+/// only observes may have answered the mutation.
 pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: &Review, verdict: &mut Verdict) {
-    let Some(denial) = verdict.denial.as_mut().filter(|_| review.kind == RequestKind::Workload) else { return };
+    if verdict.denial.is_none() || review.kind != RequestKind::Workload {
+        return;
+    }
     // A CRD that has dropped the patch would drop it again.
     if review.operator.is_some() && !FieldMark::from_marked_object(review.received()).waiting.is_empty() {
         return;
@@ -84,10 +87,14 @@ pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: 
     let options = ReviewOptions { scope: Scope::FirstWarnings, now, is_dry_run, client, prior: PriorSource::Inventory };
     let validation = Review::read(Hook::Validate, &request, surroundings, options, CachedReads::default());
     if !validation.list_validated_findings(policies).iter().any(Judged::is_denied) {
-        let kind = &request.target.kind;
-        *denial = format!(
-            "try again: the mutating webhook has not patched this {kind}, as during a change of mode\n{denial}"
-        );
+        let denied = verdict.judged.iter().filter(|judged| judged.is_denied());
+        let rule_ids: BTreeSet<&str> = denied.map(|judged| judged.finding.rule.as_str()).collect();
+        verdict.denial = Some(format!(
+            "try again: this {} lacks Plimsoll's patch for {}, because the mutating webhook gave no answer or is still in its \
+             old mode. If this lasts, check Plimsoll's rollout and its MutatingWebhookConfiguration",
+            request.target.kind,
+            Vec::from_iter(rule_ids).join(" and ")
+        ));
         verdict.must_retry = true;
     }
 }

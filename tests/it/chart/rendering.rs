@@ -142,7 +142,8 @@ fn the_tag_of_an_older_version_is_refused_without_a_cluster() {
     for helm in helms("the_tag_of_an_older_version_is_refused_without_a_cluster") {
         for (tag, is_old) in [
             ("0.11.0", true),
-            ("v0.12.0", true),
+            ("v0.12.0-arm64", true),
+            ("0.9", true),
             (env!("CARGO_PKG_VERSION"), false),
             ("1.0.0", false),
             ("build-417", false),

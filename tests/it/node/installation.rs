@@ -175,8 +175,6 @@ pub(super) fn create_during(
         }
     });
     cluster.kubectl(&["delete", "--raw", &path], "").done();
-    let Losses { attempts, retries, refused, unpatched } = &losses;
-    eprintln!("{namespace}: {attempts} creates, {retries} retries, {} refused, {unpatched} unpatched", refused.len());
     losses
 }
 

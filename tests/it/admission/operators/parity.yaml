@@ -57,7 +57,7 @@ cases:
   answer: 256Mi -, warn:maxmemory-missing, warn:memory-request-below-limit
 - name: create past the mutating webhook
   steps: [{memory: [256Mi, 1Gi], skipsMutation: true}]
-  answer: 256Mi -, deny:maxmemory-missing, deny:memory-request-below-limit, unanswered
+  answer: 256Mi -, deny:try again, unanswered
 - name: create in a small quota
   steps:
   - memory: [256Mi, 1Gi]

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::proxy::{Fault, FaultyProxy};
 use crate::support::chart::helms;
+use crate::support::command::plimsoll;
 use crate::support::control_plane::run;
 use crate::support::settings::TestSettings;
 use crate::support::statefulset::statefulset;
@@ -19,7 +20,7 @@ fn deployers_try_again_after_failed_look_ups_and_give_up_in_the_end() {
     let counter = Arc::clone(&failures_left);
     let proxy = FaultyProxy::start(cluster, move |request| {
         let count_down = || counter.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
-        (request.contains("/namespaces/late-lookups") && request.contains("/pods?") && count_down().is_ok())
+        (request.contains("/namespaces/late-lookups") && request.contains("/pods") && count_down().is_ok())
             .then_some(Fault::Hang)
     });
     let mut webhook = Webhook::start(cluster, "late-lookups", TestSettings::recommended());
@@ -50,4 +51,6 @@ fn deployers_try_again_after_failed_look_ups_and_give_up_in_the_end() {
     let refused = apply("never");
     assert!(!refused.ok && refused.stderr.contains("(TooManyRequests)"), "{}", refused.stderr);
     assert!(refused.stderr.contains("try again: Plimsoll's look-up of pods"), "{}", refused.stderr);
+    let tested = plimsoll(&["self-test", "-n", &namespace, "--kubeconfig", cluster.kubeconfig().to_str().unwrap()]);
+    assert!(tested.code == 1 && tested.err.contains("try again: "), "{}{}", tested.out, tested.err);
 }

@@ -87,7 +87,11 @@ fn end_drift(node: &Node, argo: &Argo) {
     });
     let annotation = named.split_once("the annotation ").unwrap().1.replace(": ", "=");
     let notes = plimsoll(cluster, &["audit", "-n", "shop"]).stderr;
-    let command = notes.lines().find_map(|line| line.split_once("to end that, run: kubectl ")).expect(&notes).1;
+    let command = notes
+        .lines()
+        .find_map(|line| line.split_once("to end that, run: kubectl "))
+        .unwrap_or_else(|| panic!("{notes}"))
+        .1;
     assert!(notes.matches("OutOfSync").count() == 1 && command.contains(&annotation), "{notes}");
     let words: Vec<&str> = command.split(' ').map(|word| word.trim_matches('\'')).collect();
     cluster.kubectl(&words, "").done();
