@@ -26,6 +26,7 @@ use crate::patch::resource::{FieldMark, copies_mark_to_pod_templates, has_marked
 use crate::patch::{self, plan};
 use crate::policy::{Mode, Policies};
 use crate::rules::maxmemory::size::MAXMEMORY;
+use crate::rules::{rule_adds_limit, rule_adds_maxmemory};
 
 /// The response to an update that would drop owned values, with the message for the user.
 pub(super) enum MissedUpdate {
@@ -74,11 +75,13 @@ pub(super) fn check_update_for_missed_mutation(policies: &Policies, review: &Rev
 /// Turns the denial of a workload that its patch would let pass into `try again`. While the mode changes, a replica that
 /// only observes may have answered the mutation.
 pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: &Review, verdict: &mut Verdict) {
-    if verdict.denial.is_none() || review.kind != RequestKind::Workload {
+    if verdict.denial.is_none() || review.kind != RequestKind::Workload || was_patched_in_vain(review) {
         return;
     }
-    // A CRD that has dropped the patch would drop it again.
-    if review.operator.is_some() && !FieldMark::from_marked_object(review.received()).waiting.is_empty() {
+    let denied = verdict.judged.iter().filter(|judged| judged.is_denied());
+    let rule_ids: BTreeSet<&str> = denied.map(|judged| judged.finding.rule.as_str()).collect();
+    // Every mode keeps the owned values of an update, but only `enforce` gives a bound back.
+    if review.request.old.is_some() && !rule_ids.iter().any(|id| rule_adds_maxmemory(id) || rule_adds_limit(id)) {
         return;
     }
     let Some(mutated) = recompute_mutated_object(policies, review) else { return };
@@ -87,8 +90,6 @@ pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: 
     let options = ReviewOptions { scope: Scope::FirstWarnings, now, is_dry_run, client, prior: PriorSource::Inventory };
     let validation = Review::read(Hook::Validate, &request, surroundings, options, CachedReads::default());
     if !validation.list_validated_findings(policies).iter().any(Judged::is_denied) {
-        let denied = verdict.judged.iter().filter(|judged| judged.is_denied());
-        let rule_ids: BTreeSet<&str> = denied.map(|judged| judged.finding.rule.as_str()).collect();
         verdict.denial = Some(format!(
             "try again: this {} lacks Plimsoll's patch for {}, because the mutating webhook gave no answer or is still in its \
              old mode. If this lasts, check Plimsoll's rollout and its MutatingWebhookConfiguration",
@@ -97,6 +98,17 @@ pub(super) fn ask_to_try_again_if_patch_is_missing(policies: &Policies, review: 
         ));
         verdict.must_retry = true;
     }
+}
+
+/// Returns true if the mark shows a patch that a CRD or another webhook has undone, as it would at every try.
+fn was_patched_in_vain(review: &Review) -> bool {
+    let received = review.received();
+    if review.operator.is_some() {
+        return !FieldMark::from_marked_object(received).waiting.is_empty();
+    }
+    let mut listed = received.all_mark_entries().entries.iter();
+    (review.request.old.is_none() && Record::from_mark(&received.mark.content).is_some())
+        || listed.any(|(key, entry)| !entry.set.is_null() && !received.mark.owned.entries.contains_key(key))
 }
 
 /// Returns the names of the owned values that a mutation would keep, but that the workload under review lacks.
