@@ -163,6 +163,9 @@ fn restore_owned_values_before_fixes(context: &RolloutContext, rollout: &mut Rol
         keep_limit_range_default_limits(rollout, objects.stored, &in_object, review.surroundings.inventory);
     }
     if !is_opted_out {
+        if context.rollback_revision.is_none_or(|revision| revision.keeps_bound) {
+            rollout.keep_added_requests(objects.received, review.intent.hides_unchanged_values);
+        }
         restore_directives_if_config_unreadable(context, rollout);
         if !review.must_stay_as_sent() {
             write_adoption_if_config_unreadable(context, rollout);

@@ -30,6 +30,8 @@ pub(crate) struct Intent {
     pub(crate) is_edit: bool,
     /// True if the sender is known to apply a manifest.
     pub(crate) is_apply: bool,
+    /// True for Helm 3, whose request does not show that its manifest has a value which is stored already.
+    pub(crate) hides_unchanged_values: bool,
     /// True if the owned values are in a plan, so that the Pod template of a request never contains them.
     pub(crate) is_planned: bool,
     /// True if this update adds the annotation [`OPT_OUT`].
@@ -105,6 +107,7 @@ impl Intent {
         Self {
             is_edit,
             is_apply: sender.is_some_and(Sender::applies_manifest),
+            hides_unchanged_values: sender.is_some_and(|sender| sender.manager.starts_with("helm") && !sender.is_apply),
             is_planned: false,
             opts_out,
             lowers_request,

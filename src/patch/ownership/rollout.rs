@@ -80,6 +80,26 @@ pub fn roll_out(new: &Value, previously_owned: Mark) -> Rollout {
 }
 
 impl Rollout {
+    /// Keeps each request that Plimsoll added, at the limit that the owner now has. `may_be_written` is true if the owner may
+    /// have written that request too. The next deploy would then add it again, and restart the Pods.
+    pub(crate) fn keep_added_requests(&mut self, received: &Value, may_be_written: bool) {
+        for (key, entry) in &self.carried.entries {
+            let limit = Key::directive(&key.container, MEMORY_LIMIT_PATH);
+            let is_removed =
+                read_field_at_key(received, key).is_some() && read_field_at_key(&self.object, key).is_none();
+            let was_kept = !self.carried.entries.contains_key(&limit);
+            if key.path == MEMORY_REQUEST_PATH
+                && is_removed
+                && (may_be_written || was_kept)
+                && let Some(set) = read_field_at_key(&self.object, &limit).cloned()
+                && let Some(at) = container_path::pointer_for_mark_key(&self.object, key)
+                && edit::set(&mut self.object, &at, set.clone()).is_ok()
+            {
+                self.mark.entries.insert(key.clone(), Entry { set, ..entry.clone() });
+            }
+        }
+    }
+
     /// Returns the values that were owned or waiting in the stored object, in the form that rules read.
     #[must_use]
     pub(crate) fn owned_values(&self) -> OwnedValues {

@@ -12,6 +12,7 @@ use crate::support::left_out::is_test_all;
 use crate::support::lives::{Counts, NAME, Site, Tool, live};
 use crate::support::random::Random;
 use crate::support::releases::documents;
+use crate::support::statefulset::{in_namespace, statefulset};
 
 struct RealSite {
     webhook: &'static Webhook,
@@ -185,4 +186,20 @@ fn unchanged_manifest_does_not_conflict_after_a_replace() {
         assert_eq!(site.deploy(&objects, Tool::ServerSide, false), Ok(()), "{name}");
         assert_eq!(super::rollouts(webhook.cluster, "deployment", &site.namespace, "redis"), 2, "{name}");
     }
+}
+
+#[test]
+fn helm_3_may_write_the_request_that_came_back_with_a_limit() {
+    let test = "helm_3_may_write_the_request_that_came_back_with_a_limit";
+    let (Some(_), Some(webhook)) = (shared_with_helm(test), recommended(test)) else { return };
+    let mut site = RealSite::new(webhook, "written-request");
+    site.enforce();
+    let [written, unset] = [statefulset(NAME).limit("256Mi").request("256Mi"), statefulset(NAME)]
+        .map(|server| [in_namespace(server.build(), &site.namespace)]);
+    for objects in [&written, &unset, &written] {
+        assert_eq!(site.deploy(objects, Tool::Helm3, false), Ok(()));
+    }
+    assert_eq!(site.restart(), Ok(()));
+    let template = site.template();
+    assert_eq!((site.deploy(&written, Tool::Helm3, false), site.template()), (Ok(()), template));
 }
