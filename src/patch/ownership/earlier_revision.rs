@@ -14,6 +14,7 @@ use super::marked::MarkedObject;
 use super::owned::has_marked_value;
 use super::rollout::{ObjectStates, Rollout, roll_out};
 use super::template_digests::TemplateDigests;
+use crate::rules::maxmemory::size::MAXMEMORY;
 
 /// An earlier revision of a workload.
 #[derive(Debug, Clone)]
@@ -24,7 +25,7 @@ pub(crate) struct EarlierRevision {
     pub(crate) mark: Mark,
     /// The directives that the revision's Pods read from other objects, such as a ConfigMap; `None` if unknown.
     pub(super) external_directives: Option<Vec<Key>>,
-    /// True if the rollback takes no value away that this revision lacked. The record doesn't store it.
+    /// True if the rollback keeps a bound that this revision lacked. The record doesn't store it.
     pub(crate) keeps_bound: bool,
 }
 
@@ -97,7 +98,10 @@ impl EarlierRevision {
 
     /// Returns true if a rollback to this revision gives up the value at `key`.
     pub(crate) fn gives_up(&self, key: &Key) -> bool {
-        !self.keeps_bound && self.ran_without_setting(key)
+        // What came with the first maxmemory, such as a cache's eviction policy, stays with it.
+        let is_part_of_bound =
+            key.is_request_or_limit() || self.ran_without_setting(&Key::directive(&key.container, MAXMEMORY));
+        self.ran_without_setting(key) && !(self.keeps_bound && is_part_of_bound)
     }
 
     /// Returns true if neither Plimsoll nor another object set `key` in this revision. `key` names a directive or limit

@@ -202,14 +202,16 @@ fn describe_outdated_owned_maxmemory(context: &Context, server: &Container) -> O
 fn suggest_derived_maxmemory(scene: &Scene, server: &Container) -> Fix {
     let (context, workload) = (scene.context(), scene.workload());
     let Some((limit, text)) = server.memory.limit_bytes().zip(server.memory.limit_text()) else {
+        let measured = estimate_limit_from_used_memory(scene, server);
         let request = server.memory.request.as_ref().filter(|request| {
-            context.derivation.maxmemory(request.bytes).is_some() && !may_hold_more_than_request(scene, server)
+            context.derivation.maxmemory(request.bytes).is_some()
+                && (measured.is_some() || !may_hold_more_than_request(scene, server))
         });
         let example = request.map_or_else(
             || context.derivation.example(),
             |request| context.derivation.example_for(request.bytes, &request.text),
         );
-        let example = match estimate_limit_from_used_memory(scene, server) {
+        let example = match measured {
             Some(needed) if request.is_none_or(|request| request.bytes < needed.bytes) => {
                 format!(
                     "{}, and {}",
