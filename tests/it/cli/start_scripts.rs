@@ -229,7 +229,7 @@ fn eval_of_redis_cli_with_hostname_leaves_maxmemory_known() {
 
 #[test]
 fn sidecar_script_does_not_use_up_the_server_analysis_budget() {
-    let long = format!("f() {{ {} }}; {}", "true; ".repeat(60), "f; ".repeat(60));
+    let long = format!("f() {{ {} }}; {}", "true; ".repeat(60), "f; ".repeat(120));
     let start = "exec redis-server /given/redis.conf";
     for (script, assumption) in [
         (long.clone(), None),

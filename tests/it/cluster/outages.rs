@@ -111,6 +111,9 @@ fn create_workloads(cluster: &ControlPlane, namespace: &str) {
     for workload in [statefulset("unbound").claim("data", "/data", "4Gi").build(), spread, refused] {
         cluster.apply(namespace, &workload.to_string());
     }
+    // Until the status counts them, the Pods look like those of an older revision.
+    let counted = "--for=jsonpath={.status.updatedReplicas}=2";
+    cluster.kubectl(&["wait", "deployment/spread", "-n", namespace, counted, "--timeout=90s"], "").done();
 }
 
 fn move_times_back(cluster: &ControlPlane, namespace: &str) {
