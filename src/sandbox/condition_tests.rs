@@ -15,6 +15,9 @@ use crate::kubernetes::{array_at, text_at};
 
 const MANIFEST: &str = include_str!("../../deploy/manifests/webhooks.yaml");
 const HAS_PLAN: &str = "'plimsoll.dev/plan' in object.metadata.?annotations.orValue({}) || ";
+/// Only the validating webhook has to see a maxmemory leave a start script.
+const HELD_MAXMEMORY: &str = " || (oldObject != null && size(oldObject.?data.orValue({})) <= 1000 && \
+    oldObject.?data.orValue({}).exists(k, oldObject.data[k].contains('maxmemory')))";
 /// The end of the Dragonfly check with which the expression of a fail-open webhook begins.
 const AFTER_DRAGONFLY: &str = "p.containerPort == 6379)) || ";
 
@@ -86,7 +89,8 @@ fn webhooks_for_the_same_objects_have_the_same_terms() {
         ("resize.validate", "pods.validate", 0),
     ] {
         let terms = webhooks[webhook_name].iter().map(|term| term.trim_start_matches(HAS_PLAN));
-        let own: Vec<&str> = terms.filter(|term| webhooks[other].iter().all(|other| other != term)).collect();
+        let others: Vec<&str> = webhooks[other].iter().map(|term| term.trim_end_matches(HELD_MAXMEMORY)).collect();
+        let own: Vec<&str> = terms.filter(|term| !others.contains(term)).collect();
         assert_eq!(own.len(), own_terms, "{webhook_name} and {other}: {own:#?}");
     }
 }
