@@ -35,6 +35,7 @@
 #[doc(hidden)]
 pub mod budget;
 mod cel;
+mod command;
 pub mod kubernetes;
 mod needs;
 mod purpose;
@@ -65,6 +66,7 @@ mod trust;
 
 // These modules compute and format results.
 mod impact;
+mod next;
 #[doc(hidden)]
 pub mod report;
 

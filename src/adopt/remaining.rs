@@ -6,7 +6,7 @@ use super::plan::{AdoptCommand, WorkloadAdoptionPlan, format_workload_arguments}
 use super::rollout::MaxmemoryAfterRollout;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell};
 use crate::live::StuckPod;
-use crate::report::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
+use crate::next::{DataOutcome, RedisChange, ResizeCommand, TemplateOwner, describe_amounts};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Precaution, has_no_maxmemory};
 

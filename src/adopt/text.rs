@@ -12,9 +12,10 @@ use super::notes::{
 };
 use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
 use super::remaining::{Hint, Progress, RemainingStep, StepGroup};
+use crate::command::kubectl_short_kind;
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::purpose::PURPOSE;
-use crate::report::{Page, ToText, format_count_with_noun, kubectl_short_kind};
+use crate::report::{Page, ToText, format_count_with_noun};
 use crate::rules::maxmemory::size;
 
 const BOLD: Style = Style::new().bold();

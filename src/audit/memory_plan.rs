@@ -9,9 +9,10 @@ use crate::impact::WithPods;
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::{Inventory, string_in_map};
 use crate::manifests::ManifestWorkload;
+use crate::next::{BoundedServer, MemoryShortage, PodHold, ResizeCommand, StartStep, TemplateOwner, is_owned};
 use crate::policy::{MemorySize, Policies, Policy, Target};
-use crate::report::{AdoptionState, MarkedWorkload, MemoryPlan, MoreMemory, ResizeCommand, WorkloadHistory};
-use crate::report::{BoundedServer, LoweredLimit, MemoryShortage, PodHold, StartStep, TemplateOwner};
+use crate::report::LoweredLimit;
+use crate::report::{AdoptionState, MemoryPlan, MoreMemory, WorkloadHistory};
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
@@ -196,11 +197,8 @@ fn double_memory(
     let floor = FirstLimit::for_server(server, policy.default_memory.map(MemorySize::bytes)).bytes();
     let limit = sizing.limit(Need::Data(maxmemory), floor);
 
-    let owned = MarkedWorkload::read(model, workload.object()).values;
-    let is_owned =
-        |path: &str| owned.iter().any(|value| value.holds && value.container == server.name && value.path == path);
-    let has_written_limit = present.is_some() && !is_owned("resources.limits.memory");
-    let has_written_maxmemory = !has_no_maxmemory(server) && !is_owned(MAXMEMORY);
+    let has_written_limit = present.is_some() && !is_owned(workload.object(), server, "resources.limits.memory");
+    let has_written_maxmemory = !has_no_maxmemory(server) && !is_owned(workload.object(), server, MAXMEMORY);
     Some(if present >= Some(needed) {
         MoreMemory::ByHand { limit: None, maxmemory }
     } else if present.is_none() && is_recorded && has_no_maxmemory(server) {

@@ -23,6 +23,7 @@ mod run;
 mod scan;
 mod selector;
 mod shard;
+mod steps;
 mod watch;
 
 pub(crate) use self::incidents::read_workload_histories;
@@ -36,4 +37,5 @@ pub(crate) use self::run::{AuditCommand, AuditRun, ClusterSession, LiveQueryResu
 pub(crate) use self::scan::{AuditScope, measure_node_memory_in_dump, scan_cluster};
 pub(crate) use self::selector::parse_selector;
 pub(crate) use self::shard::Shard;
+pub(crate) use self::steps::{LocalPasswordSource, SuggestedCommandBuilder, add_next_steps};
 pub(crate) use self::watch::{AuditStatus, ContinuousAudit, LiveQuerySettings};

@@ -2,7 +2,7 @@
 
 use crate::engine::Judged;
 use crate::kubernetes::json;
-use crate::report::{ChangeKind, DataOutcome, RedisChange};
+use crate::next::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::maxmemory::size;
 use crate::rules::{
     self, BusProtectionCause, ChangeHarm, DataCompatibility, DurableVolume, PodReplacement, PredictedDataOutcome,

@@ -11,8 +11,8 @@ use super::secrets::list_changed_secrets;
 use crate::engine::{Judged, extend_ignore_annotation, read_ignored_rule_ids, with_pod_restart_change};
 use crate::kubernetes::{ObjectRef, list_differing_fields, strip_kustomize_hash_suffix};
 use crate::manifests::ManifestWorkload;
+use crate::next::{DataOutcome, RedisChange};
 use crate::policy::Policies;
-use crate::report::{DataOutcome, RedisChange};
 use crate::rules::{
     AOF_RULE, FIRST_BOUND_RULE, PodReplacement, RESTART_RULE, Transition, WorkloadBeforeChange,
     has_dormant_eviction_policy,

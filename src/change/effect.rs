@@ -10,7 +10,7 @@ use super::secrets::{ChangedSecret, SecretEffect};
 use crate::engine::{Judged, differ_only_in_owned_values, restarts_component};
 use crate::kubernetes::{ObjectRef, Pointer, json, string_in_map, text_at};
 use crate::manifests::{ManifestSet, ManifestWorkload};
-use crate::report::{ChangeKind, DataOutcome, RedisChange};
+use crate::next::{ChangeKind, DataOutcome, RedisChange};
 use crate::rules::{Context, Relocation, Scene, WorkloadBeforeChange, has_lasting_volume};
 use crate::workload::Config;
 

@@ -36,8 +36,9 @@ pub(crate) use self::side::ProjectState;
 use self::withdrawal::Undeployment;
 use crate::engine::{Judged, judge_manifest_change};
 use crate::manifests::{ManifestSet, ManifestWorkload, judge_workloads, map_in_parallel};
+use crate::next::{ChangeKind, DataOutcome, RedisChange};
 use crate::policy::ShownAdvice;
-use crate::report::{ChangeKind, Comparison, DataOutcome, RedisChange};
+use crate::report::Comparison;
 use crate::rules::{PodReplacement, Relocation, ServicesInOtherReleases, Transition, WorkloadBeforeChange};
 
 /// The result of `check --before`: the changes between two states of the files, and the resulting findings.

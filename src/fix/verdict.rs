@@ -12,9 +12,9 @@ use crate::change::{JudgedEdit, RandomFieldDetector, judge_edit, list_new_findin
 use crate::engine::{FixTrust, FixableFinding};
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{DocumentId, ManifestSet, ManifestWorkload, map_in_parallel};
+use crate::next::DataOutcome;
 use crate::policy::{Policies, ShownAdvice};
 use crate::purpose::KnownPurpose;
-use crate::report::DataOutcome;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
     self, ChangeHarm, Precaution, SettingGroup, Severity, find_evicting_maxmemory_policy, setting_group_of_rule,

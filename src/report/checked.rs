@@ -96,12 +96,12 @@ impl CheckedWorkload {
         self.workload.replicas.value() == Some(&0)
     }
 
-    pub(super) fn display_name(&self) -> String {
+    pub(crate) fn display_name(&self) -> String {
         format_workload_title(&self.workload.object, self.component.as_deref())
     }
 
     /// Returns the first unsuppressed finding that keeps the server from starting or from being reached.
-    pub(super) fn find_fatal_finding(&self) -> Option<&Finding> {
+    pub(crate) fn find_fatal_finding(&self) -> Option<&Finding> {
         let mut unsuppressed =
             self.findings.iter().filter(|finding| finding.is_unsuppressed()).map(CheckedFinding::finding);
         unsuppressed.find(|finding| Urgency::from_rule_and_severity(&finding.rule, finding.severity) == Urgency::Fatal)

@@ -26,23 +26,18 @@ mod objects;
 mod overview;
 mod page;
 mod pairing;
-mod pod_hold;
 mod policy_check;
 mod refusals;
 mod repair;
 mod repeats;
-mod resize;
 mod rollout;
 mod rule_table;
 mod run;
 mod saved;
 mod settings;
-mod shortage;
 mod snapshot;
-mod start_step;
 mod summary;
 mod tally;
-mod template_owner;
 mod text;
 mod topics;
 mod trend;
@@ -53,7 +48,7 @@ mod worse;
 
 pub(crate) use self::baseline::Baseline;
 pub(crate) use self::cases::{CaseResult, CaseResults};
-pub(crate) use self::changes::{ChangeKind, Comparison, DataOutcome, RedisChange};
+pub(crate) use self::changes::Comparison;
 pub(crate) use self::checked::TextEdit;
 pub(crate) use self::checked::{CheckedFinding, CheckedWorkload};
 pub(crate) use self::combined::CombinedReport;
@@ -73,11 +68,9 @@ pub(crate) use self::objects::PolicyReportObject;
 pub(crate) use self::overview::Overview;
 pub(crate) use self::page::Page;
 pub(crate) use self::page::format_count_with_noun;
-pub(crate) use self::pod_hold::PodHold;
 pub(crate) use self::policy_check::PolicyCheck;
 pub(crate) use self::refusals::DeniedCreation;
 pub(crate) use self::repair::Repair;
-pub(crate) use self::resize::{ResizeCommand, describe_amounts};
 pub(crate) use self::rollout::NextRollout;
 pub(crate) use self::rule_table::{RulePage, RuleTable};
 pub(crate) use self::run::FixDryRun;
@@ -85,17 +78,15 @@ pub(crate) use self::run::RunReport;
 pub(crate) use self::saved::WorkloadSelection;
 pub(crate) use self::saved::{BySeverity, Headroom, SavedReport};
 pub(crate) use self::settings::{RunSettings, SavedGate};
-pub(crate) use self::shortage::{BoundedServer, MemoryShortage};
-pub(crate) use self::start_step::StartStep;
 pub(crate) use self::summary::ChangesSinceReport;
-pub(crate) use self::template_owner::TemplateOwner;
 pub(crate) use self::text::{MAX_WORKLOADS_IN_FULL, ReportText, ShortText};
 pub use self::text::{notice_page, page};
 pub(crate) use self::topics::ExplainPage;
 pub(crate) use self::trend::TrendPoint;
 pub(crate) use self::triage::{
-    AdoptionState, FailedProbe, Incident, IncidentKind, LocalPasswordSource, LoweredLimit, MemoryPlan, MoreMemory,
-    ReadinessBlocker, SuggestedCommandBuilder, WorkloadHistory, kubectl_short_kind,
+    AdoptionState, AuditNextStep, DataGrowthOutlook, FailedProbe, Incident, IncidentKind, LoweredLimit, MemoryPlan,
+    MoreMemory, ReadinessBlocker, RiskAssessment, WorkloadHistory, WorkloadRisk, find_harm_of_rule,
+    find_high_severity_finding, list_unsuppressed_known_findings,
 };
 pub(crate) use self::trial::TrialWithSettings;
 pub(crate) use self::trial::{

@@ -14,10 +14,10 @@ use crate::engine::simulate_admission;
 use crate::fix::{FixSelection, fix_manifests};
 use crate::kubernetes::{Quantity, Snapshot};
 use crate::manifests::{ManifestSet, STDIN};
+use crate::next::{BoundedServer, MemoryShortage};
 use crate::patch::MARK_ANNOTATION;
 use crate::policy::{Policies, Target};
 use crate::purpose::{PURPOSE, Purpose};
-use crate::report::{BoundedServer, MemoryShortage};
 use crate::rules::GivenMemory;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::sizing::{

@@ -9,7 +9,7 @@ use clap::Args;
 use serde_json::Value;
 
 use super::cluster::{ClusterArgs, Timeout, block_on, parse_timeout};
-use crate::audit::{LiveQueryResults, LiveQuerySettings};
+use crate::audit::{LiveQueryResults, LiveQuerySettings, LocalPasswordSource, SuggestedCommandBuilder};
 use crate::cli::failure::CliError;
 use crate::cli::output::stderr;
 use crate::cli::progress;
@@ -21,7 +21,6 @@ use crate::live::{
     is_host_and_port,
 };
 use crate::manifests::{ManifestWorkload, read_file_unless_too_large};
-use crate::report::{LocalPasswordSource, SuggestedCommandBuilder};
 use crate::workload::{Answers, Workload};
 
 /// The variable that redis-cli reads its password from.

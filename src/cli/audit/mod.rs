@@ -27,12 +27,13 @@ use super::installed::warn_of_ineffective_mode_labels;
 use super::progress::{self, ProgressGuard};
 use super::watch::{ContinuousAuditConfig, WatchArgs};
 use crate::audit::{
-    AuditRun, RedisPodIndex, Shard, dry_run_fixes, find_webhook_settings_in_dump, measure_node_memory_in_dump,
+    AuditRun, RedisPodIndex, Shard, SuggestedCommandBuilder, add_next_steps, dry_run_fixes,
+    find_webhook_settings_in_dump, measure_node_memory_in_dump,
 };
 use crate::kubernetes::{Kind, quote_for_shell};
 use crate::manifests::{ManifestSet, UnseenClusterObjects, describe_unjudged_objects};
 use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
-use crate::report::{RunReport, SuggestedCommandBuilder};
+use crate::report::RunReport;
 use crate::rules;
 
 /// The arguments.
@@ -183,7 +184,8 @@ impl Audit {
         }
         report.settings = settings;
         report.add_unreadable_inputs(&unread, unread_redis);
-        report.sort_by_risk_and_choose_next_steps(histories, self.rule.clone(), &self.options_for_suggested_commands());
+        report.sort_by_risk(histories, self.rule.clone());
+        add_next_steps(&mut report, &self.options_for_suggested_commands());
         Ok(report)
     }
 

@@ -20,8 +20,9 @@ use crate::manifests::{
     BaseCheckout, ChangedFiles, ManifestWorkload, Project, add_namespaces_purposes_and_clients_to_policies,
     find_repository_root,
 };
+use crate::next::ChangeKind;
 use crate::policy::Policies;
-use crate::report::{ChangeKind, RunReport};
+use crate::report::RunReport;
 use crate::yaml::Diagnostic;
 
 /// The git revision, folder or file that `--before` names.

@@ -4,6 +4,7 @@ use std::io;
 
 use anstyle::{AnsiColor, Style};
 
+use crate::command::kubectl_short_kind;
 use crate::diagnosis::{ServerSetVerdict, ServingState};
 use crate::kubernetes::to_printable_line;
 use crate::policy::Action;
@@ -11,7 +12,6 @@ use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_ind
 use crate::report::summary::{Concern, list_workload_concerns};
 use crate::report::triage::{
     AuditNextStep, DataGrowthOutlook, Incident, IncidentKind, RiskAssessment, WorkloadRisk, group_findings_by_cause,
-    kubectl_short_kind,
 };
 use crate::report::{CheckedFinding, CheckedWorkload, RunReport};
 use crate::rules::{Finding, OutageCause};

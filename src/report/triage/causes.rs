@@ -14,12 +14,12 @@ pub(in crate::report) struct CauseSummary<'a> {
     pub(in crate::report) count: usize,
 }
 
-pub(super) fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
+pub(crate) fn find_harm_of_rule(finding: &Finding) -> Option<Harm> {
     rules::entry(&finding.rule)?.info.harm
 }
 
 /// Lists the findings that are neither suppressed nor unknown facts.
-pub(super) fn list_unsuppressed_known_findings(checked: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
+pub(crate) fn list_unsuppressed_known_findings(checked: &CheckedWorkload) -> impl Iterator<Item = &Finding> {
     checked
         .findings
         .iter()
@@ -28,7 +28,7 @@ pub(super) fn list_unsuppressed_known_findings(checked: &CheckedWorkload) -> imp
 }
 
 /// Finds a finding of high severity whose rule leads to `harm`.
-pub(super) fn find_high_severity_finding(checked: &CheckedWorkload, harm: Harm) -> Option<&Finding> {
+pub(crate) fn find_high_severity_finding(checked: &CheckedWorkload, harm: Harm) -> Option<&Finding> {
     list_unsuppressed_known_findings(checked)
         .find(|finding| finding.severity == Severity::High && find_harm_of_rule(finding) == Some(harm))
 }

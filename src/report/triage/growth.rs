@@ -3,7 +3,8 @@
 use super::causes::{find_harm_of_rule, list_unsuppressed_known_findings};
 use super::incident::{AdoptionState, IncidentKind, WorkloadHistory};
 use super::ranking::DataGrowthOutlook;
-use crate::report::{CheckedWorkload, Headroom, MemoryShortage};
+use crate::next::MemoryShortage;
+use crate::report::{CheckedWorkload, Headroom};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Harm, Severity, has_no_maxmemory};

@@ -2,12 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::report::changes::RedisChange;
-use crate::report::pod_hold::PodHold;
-use crate::report::resize::ResizeCommand;
-use crate::report::shortage::MemoryShortage;
-use crate::report::start_step::StartStep;
-use crate::report::template_owner::TemplateOwner;
+use crate::next::{MemoryShortage, PodHold, RedisChange, ResizeCommand, StartStep, TemplateOwner};
 
 /// Amounts are in bytes.
 #[derive(Debug, Default)]
@@ -49,7 +44,7 @@ pub(crate) struct LoweredLimit {
 }
 
 impl LoweredLimit {
-    pub(super) fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let [limit, template] = [self.limit, self.template_limit].map(crate::kubernetes::Quantity::of_bytes);
         format!("{} lowered the limit of Pod {} from {template} to {limit}", self.resizer, self.pod)
     }
@@ -75,7 +70,7 @@ pub(crate) enum MoreMemory {
 
 impl MemoryPlan {
     /// Returns a clause such as `; a rollout restarts it; its data comes back from …`, or nothing.
-    pub(super) fn describe_restart(&self) -> String {
+    pub(crate) fn describe_restart(&self) -> String {
         self.restart
             .as_ref()
             .map(|restart| format!("; a rollout {}", restart.describe_effect_of_applying()))

@@ -1,33 +1,25 @@
-//! The triage of an audit: links incidents to their causes, sorts the workloads by risk, and chooses the next steps.
+//! The triage of an audit: links incidents to their causes, and sorts the workloads by risk.
 
 mod causes;
-mod commands;
-mod cures;
 mod growth;
 mod incident;
 mod memory_plan;
-mod memory_steps;
 mod ranking;
 mod risk;
-mod steps;
-mod workload;
 
 use std::collections::{BTreeSet, HashMap};
 
 pub(super) use self::causes::group_findings_by_cause;
-pub(crate) use self::commands::kubectl_short_kind;
-pub(crate) use self::commands::{LocalPasswordSource, SuggestedCommandBuilder};
+pub(crate) use self::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppressed_known_findings};
 pub(super) use self::growth::{find_server_memory_limit, list_servers_reporting_maxmemory};
 pub(super) use self::incident::is_outage;
 pub(crate) use self::incident::{
     AdoptionState, FailedProbe, Incident, IncidentKind, ReadinessBlocker, WorkloadHistory,
 };
 pub(crate) use self::memory_plan::{LoweredLimit, MemoryPlan, MoreMemory};
-pub(super) use self::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, Triage, WorkloadRisk};
+pub(crate) use self::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, Triage, WorkloadRisk};
 
-use self::causes::{flag_findings_unrelated_to_incidents, list_unsuppressed_known_findings};
-use self::steps::choose_next_steps;
-use self::workload::TriagedWorkload;
+use self::causes::flag_findings_unrelated_to_incidents;
 use super::rollout::NextRollout;
 use crate::diagnosis::ServingState;
 use crate::kubernetes::ObjectRef;
@@ -36,14 +28,9 @@ use crate::report::{CheckedWorkload, RunReport};
 use crate::rules::{self, Stage, rule_adds_maxmemory};
 
 impl RunReport {
-    /// Sorts the workloads by risk, keeps only the findings of `rules` unless that is empty, and chooses the next
-    /// steps. `histories` is in the order of the workloads, and may be shorter.
-    pub(crate) fn sort_by_risk_and_choose_next_steps(
-        &mut self,
-        histories: Vec<WorkloadHistory>,
-        rules: Vec<String>,
-        commands: &SuggestedCommandBuilder,
-    ) {
+    /// Sorts the workloads by risk, and keeps only the findings of `rules` unless that is empty. `histories` is in the
+    /// order of the workloads, and may be shorter.
+    pub(crate) fn sort_by_risk(&mut self, histories: Vec<WorkloadHistory>, rules: Vec<String>) {
         let patched = self.rollouts.iter().filter(|rollout| {
             rollout.denied.is_empty() && rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule))
         });
@@ -54,15 +41,12 @@ impl RunReport {
             let history = histories.next().unwrap_or_default();
             let rollout =
                 patched.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
-            let mut assessment = RiskAssessment::new(&checked, history, rollout.is_some());
+            let assessment = RiskAssessment::new(&checked, history, rollout.is_some());
             if matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
                 checked.adopted_maxmemory.clone_from(&assessment.memory_plan.adopted_maxmemory);
             }
             if let Some(rollout) = rollout.filter(|_| assessment.is_adopted) {
                 suppress_findings_settled_by_adoption(&mut checked, rollout);
-            }
-            for incident in &mut assessment.incidents {
-                incident.log_command = commands.format_kubectl_logs_command(incident);
             }
             if rules.is_empty() {
                 flag_findings_unrelated_to_incidents(&mut checked, &assessment.incidents);
@@ -79,16 +63,10 @@ impl RunReport {
                 assessment.is_shown = list_unsuppressed_known_findings(checked).next().is_some();
             }
         }
-        let shown = all.iter().filter(|(_, assessment)| assessment.is_shown);
-        let triaged: Vec<TriagedWorkload> =
-            shown.map(|(checked, assessment)| TriagedWorkload { checked, assessment }).collect();
-        let mut steps = choose_next_steps(&triaged, commands);
-        for step in steps.iter_mut().filter(|step| commands.would_repeat_audit(step, &rules)) {
-            step.command.clear();
-        }
         let (workloads, assessments) = all.into_iter().unzip();
         self.workloads = workloads;
-        self.triage = Some(Triage { assessments, steps, rules, fixed_by_rollout: self.list_fixes_of_rollouts() });
+        let fixed_by_rollout = self.list_fixes_of_rollouts();
+        self.triage = Some(Triage { assessments, steps: Vec::new(), rules, fixed_by_rollout });
     }
 
     fn list_fixes_of_rollouts(&self) -> BTreeSet<(ObjectRef, String)> {

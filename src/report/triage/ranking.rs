@@ -13,7 +13,7 @@ use crate::kubernetes::ObjectRef;
 #[derive(Debug, Default)]
 pub(crate) struct Triage {
     /// The risk assessment of each workload, in the order of the report's workloads.
-    pub(super) assessments: Vec<RiskAssessment>,
+    pub(crate) assessments: Vec<RiskAssessment>,
     pub(crate) steps: Vec<AuditNextStep>,
     /// The rules that `--rule` selected; empty for all rules.
     pub(crate) rules: Vec<String>,
@@ -54,7 +54,7 @@ pub(crate) struct RiskAssessment {
     /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
     pub(crate) is_adopted: bool,
     pub(crate) lowered_limit: Option<super::memory_plan::LoweredLimit>,
-    pub(in crate::report) memory_plan: MemoryPlan,
+    pub(crate) memory_plan: MemoryPlan,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
     pub(crate) memory_usage_percent: Option<u64>,
     /// A description of the workload's memory problem; empty if there is none.

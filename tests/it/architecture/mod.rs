@@ -14,12 +14,13 @@ use plimsoll::kubernetes::{Kind, KindRole};
 use self::source::{SourceFile, read_all, rust_files};
 
 /// A module, and the modules that it may import.
-const MAY_IMPORT: [(&str, &[&str]); 30] = [
+const MAY_IMPORT: [(&str, &[&str]); 32] = [
     ("purpose", &[]),
     ("trust", &[]),
     ("budget", &[]),
     ("redis", &[]),
     ("kubernetes", &["purpose", "budget"]),
+    ("command", &["kubernetes"]),
     ("yaml", &[]),
     ("cel", &[]),
     ("needs", &["kubernetes", "budget"]),
@@ -27,13 +28,16 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     ("workload", &["shell", "needs", "redis", "kubernetes", "budget"]),
     ("operators", &["workload", "redis", "kubernetes", "budget"]),
     ("rules", &["purpose", "operators", "workload", "shell", "redis", "kubernetes"]),
-    ("diagnosis", &["rules", "workload", "redis", "kubernetes"]),
+    ("diagnosis", &["command", "rules", "workload", "redis", "kubernetes"]),
     ("patch", &["operators", "rules", "workload", "redis", "kubernetes"]),
     ("policy", &["purpose", "rules", "workload", "kubernetes", "yaml", "cel"]),
-    ("engine", &["purpose", "operators", "policy", "patch", "rules", "workload", "kubernetes"]),
+    ("engine", &["command", "purpose", "operators", "policy", "patch", "rules", "workload", "kubernetes"]),
+    ("next", &["command", "manifests", "engine", "policy", "patch", "rules", "workload", "kubernetes"]),
     (
         "report",
         &[
+            "next",
+            "command",
             "diagnosis",
             "purpose",
             "impact",
@@ -54,6 +58,9 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "audit",
         &[
+            "next",
+            "command",
+            "purpose",
             "change",
             "diagnosis",
             "check",
@@ -75,6 +82,8 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "adopt",
         &[
+            "next",
+            "command",
             "change",
             "purpose",
             "operators",
@@ -96,6 +105,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "fix",
         &[
+            "next",
             "change",
             "purpose",
             "manifests",
@@ -110,7 +120,7 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
             "yaml",
         ],
     ),
-    ("change", &["manifests", "report", "engine", "policy", "rules", "workload", "kubernetes", "yaml"]),
+    ("change", &["next", "manifests", "report", "engine", "policy", "rules", "workload", "kubernetes", "yaml"]),
     (
         "check",
         &[
@@ -131,6 +141,8 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
     (
         "cli",
         &[
+            "next",
+            "command",
             "purpose",
             "redis",
             "kubernetes",
@@ -159,7 +171,9 @@ const MAY_IMPORT: [(&str, &[&str]); 30] = [
 ];
 
 /// The modules that compute: no I/O, no clock, no threads.
-const CORE: [&str; 15] = [
+const CORE: [&str; 17] = [
+    "command",
+    "next",
     "diagnosis",
     "purpose",
     "operators",

@@ -2,20 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::causes::{find_harm_of_rule, find_high_severity_finding, list_unsuppressed_known_findings};
 use super::commands::SuggestedCommandBuilder;
-use super::incident::{Incident, IncidentKind, ReadinessBlocker};
-use super::memory_plan::MoreMemory;
-use super::memory_steps::{
+use super::memory::{
     find_step_after_refused_writes, find_step_for_overridden_configs, find_step_to_add_memory,
     find_step_to_restore_limit, find_step_to_size_replicas, list_steps_to_keep_maxmemory,
 };
-use super::ranking::{AuditNextStep, DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::diagnosis::{RecoveryStep, ServingState};
 use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::purpose::KnownPurpose;
-use crate::report::page::format_count_with_noun;
+use crate::report::{
+    AuditNextStep, DataGrowthOutlook, Incident, IncidentKind, MoreMemory, ReadinessBlocker, RiskAssessment,
+    WorkloadRisk, find_harm_of_rule, find_high_severity_finding, format_count_with_noun,
+    list_unsuppressed_known_findings,
+};
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
 use crate::workload::{ADDRESS_ONLY_KIND, MemoryContent};
 

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use super::incident::{Incident, IncidentKind};
-use super::ranking::AuditNextStep;
 use super::workload::TriagedWorkload;
+use crate::command::kubectl_short_kind;
 use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
+use crate::report::{AuditNextStep, Incident, IncidentKind};
 
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
 /// policies. Each string of options starts with a space, or is empty.
@@ -174,12 +174,4 @@ fn format_arguments_selecting(objects: &[&ObjectRef]) -> String {
         None => kubectl_short_kind(first),
     };
     format!(" {}{namespace}", quote_for_shell(&format!("{kind}/{}", first.name)))
-}
-
-/// Returns the kind of an object as users type it for kubectl, such as `sts`.
-pub(crate) fn kubectl_short_kind(object: &ObjectRef) -> String {
-    match Kind::of(object) {
-        Some(kind) if kind.group() == "apps" && !kind.short.is_empty() => kind.short.to_owned(),
-        _ => object.kind.to_lowercase(),
-    }
 }

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::ranking::{AuditNextStep, RiskAssessment, WorkloadRisk};
 use crate::kubernetes::ObjectRef;
-use crate::report::checked::CheckedWorkload;
+use crate::report::{AuditNextStep, CheckedWorkload, RiskAssessment, WorkloadRisk};
 
 /// A workload with its risk assessment.
 #[derive(Clone, Copy)]

@@ -3,14 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::commands::SuggestedCommandBuilder;
-use super::incident::IncidentKind;
-use super::memory_plan::MoreMemory;
-use super::ranking::{AuditNextStep, DataGrowthOutlook, WorkloadRisk};
 use super::workload::{TriagedWorkload, new_step_for_workloads};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
-use crate::report::resize::describe_amounts;
-use crate::report::start_step::StartStep;
-use crate::report::template_owner::TemplateOwner;
+use crate::next::{StartStep, TemplateOwner, describe_amounts};
+use crate::report::{AuditNextStep, DataGrowthOutlook, IncidentKind, MoreMemory, WorkloadRisk};
 use crate::rules::maxmemory::size::format_redis_size;
 use crate::rules::{OutageCause, describe_refused_writes};
 

@@ -2,9 +2,10 @@
 
 use serde_json::Value;
 
-use super::marks::MarkedWorkload;
 use crate::kubernetes::Quantity;
+use crate::patch::applied_values;
 use crate::patch::ownership::MEMORY_LIMIT_PATH;
+use crate::patch::plan::with_mark_from_applied_plan;
 use crate::rules::maxmemory::limit::{Need, OutputBuffer, Sizing};
 use crate::rules::maxmemory::size::{MAXMEMORY, format_mb_rounded_up, format_redis_size};
 use crate::rules::{Derivation, OutputBufferClass};
@@ -34,17 +35,17 @@ pub(crate) struct BoundedServer<'a> {
 
 impl MemoryShortage {
     pub(crate) fn find(server: BoundedServer, derivation: Derivation) -> Option<Self> {
-        let BoundedServer { workload, container, maxmemory, limit, .. } = server;
+        let BoundedServer { workload, container, maxmemory, limit, object } = server;
         let sizing = Sizing::for_server(derivation, workload, container);
         let mut buffer = None;
         if maxmemory <= derivation.ratio.of(limit) && maxmemory < limit {
             buffer = Some(sizing.find_overflowing_buffer(maxmemory, limit)?);
-            if !is_owned(server, MEMORY_LIMIT_PATH) {
+            if !is_owned(object, container, MEMORY_LIMIT_PATH) {
                 return None;
             }
         }
         // A maxmemory that Plimsoll wrote grows with the limit.
-        let grows = buffer.is_some() && is_owned(server, MAXMEMORY);
+        let grows = buffer.is_some() && is_owned(object, container, MAXMEMORY);
         let fitting_limit = sizing.limit(if grows { Need::Data(maxmemory) } else { Need::Maxmemory(maxmemory) }, 0);
         let fitting_maxmemory =
             if buffer.is_none() { derivation.maxmemory_for(workload, container, limit) } else { None };
@@ -73,7 +74,8 @@ impl MemoryShortage {
     }
 }
 
-fn is_owned(server: BoundedServer, path: &str) -> bool {
-    let owned = MarkedWorkload::read(server.workload, server.object).values;
-    owned.iter().any(|value| value.holds && value.container == server.container.name && value.path == path)
+/// Returns true if Plimsoll wrote the value at `path` of a container, and `object` still has it.
+pub(crate) fn is_owned(object: &Value, container: &Container, path: &str) -> bool {
+    let applied = applied_values(with_mark_from_applied_plan(object).as_ref().unwrap_or(object));
+    applied.iter().any(|value| value.holds && value.key.container == container.name && value.key.path == path)
 }

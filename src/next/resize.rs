@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::changes::RedisChange;
+use super::change::RedisChange;
 use super::template_owner::TemplateOwner;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, string_in_map};
 use crate::policy::{DEFAULT_PROFILE, PROFILE_NAMES, Policy};

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::changes::RedisChange;
+use super::change::RedisChange;
 use crate::engine::LateStart;
 use crate::kubernetes::{ObjectRef, Pointer, quote_for_shell};
 use crate::manifests::ManifestWorkload;
