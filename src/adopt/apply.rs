@@ -52,7 +52,7 @@ impl AdoptionPlan {
             }
         };
         let bounded = self.entries.iter().filter(|entry| {
-            !entry.should_write_adoption_annotations() && entry.has_peak_to_record(self.command.names_workload)
+            !entry.should_write_adoption_annotations() && entry.has_peak_to_record(self.command.names_workload())
         });
         let bounded = bounded.count();
         let peaks = format!("the peak of {}", format_count_with_noun(bounded, "workload"));
@@ -73,7 +73,7 @@ impl AdoptionPlan {
         reader: &ClusterReader,
         timing: ApplyTiming,
     ) -> Result<(), ReadError> {
-        let (is_named, time) = (self.command.names_workload, Timestamp::now());
+        let (is_named, time) = (self.command.names_workload(), Timestamp::now());
         let mut to_annotate: Vec<&mut WorkloadAdoptionPlan> = self.entries.iter_mut().collect();
         to_annotate.retain(|entry| entry.should_write_adoption_annotations() || entry.has_peak_to_record(is_named));
         let confirmed: Vec<_> = to_annotate

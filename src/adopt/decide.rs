@@ -494,7 +494,7 @@ fn decide_for_data_that_fits(subject: &AdoptionCandidate, answering: &[Answering
     let Some(first) = to_change.first() else {
         return if is_marked {
             let message = match subject.rollout.outlook {
-                _ if subject.template_owner.is_some() => "adopted",
+                _ if subject.situation.owner.is_some() => "adopted",
                 MaxmemoryAfterRollout::AddedByWebhook => "adopted: its next rollout makes its maxmemory permanent",
                 _ => "adopted",
             };

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::decide::AdoptionStep;
 use super::eviction::list_eviction_policies_activated_by_adoption;
 use super::plan::{AdoptCommand, AdoptionPlan, WorkloadAdoptionPlan};
 use super::rollout::MaxmemoryAfterRollout;
@@ -33,8 +34,8 @@ fn workload_to_json(entry: &WorkloadAdoptionPlan, command: &AdoptCommand) -> Val
         "step": decision.step.json_name(),
         "message": decision.message,
         "needed_limit_bytes": decision.needed_limit,
-        "command": entry.format_resize_command(command),
-        "restart": entry.describe_restart(),
+        "command": format_resize_command(entry, command),
+        "restart": describe_restart(entry),
         "adopted": subject.is_adopted,
         "next_rollout": next_rollout,
         "next_rollout_reason": reason,
@@ -48,6 +49,22 @@ fn workload_to_json(entry: &WorkloadAdoptionPlan, command: &AdoptCommand) -> Val
         "skipped": entry.skipped,
         "failures": entry.failures,
     })
+}
+
+pub(super) fn format_resize_command(entry: &WorkloadAdoptionPlan, command: &AdoptCommand) -> Option<String> {
+    entry.decision.needed_limit.and_then(|_| entry.find_remaining_step(command, &[])?.command)
+}
+
+/// Describes the restart that the next step needs; `None` if it needs none.
+fn describe_restart(entry: &WorkloadAdoptionPlan) -> Option<String> {
+    let restarts = match entry.decision.step {
+        AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit => !entry.can_resize_running_servers(),
+        AdoptionStep::AdoptAtRollout | AdoptionStep::AdoptedWithMaxmemoryPending => true,
+        // An operator may apply a directive to its running servers.
+        AdoptionStep::NeedsManualConfiguration => entry.subject.resource.is_none(),
+        _ => !entry.list_maxmemory_edits_user_must_make_in_manifest().is_empty(),
+    };
+    Some(entry.subject.situation.restart.as_ref().filter(|_| restarts)?.describe_effect_of_applying())
 }
 
 fn server_to_json(entry: &WorkloadAdoptionPlan, server: &QueriedServer) -> Value {

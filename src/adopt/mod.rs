@@ -1,8 +1,8 @@
 //! `plimsoll adopt`: gives running servers a maxmemory without a restart, if their data fits.
 //!
 //! `subject` reads a workload, `rollout` predicts its next rollout, and `server` parses a server's `INFO`. From these,
-//! `first_limit` sizes a missing limit and `decide` chooses the next step, without I/O. `apply` and `undo` carry it out.
-//! Only `write` sends commands that change a server.
+//! `first_limit` sizes a missing limit and `decide` says what to set, without I/O. `apply` and `undo` carry that out, and
+//! `remaining` asks `next` what is left. Only `write` sends commands that change a server.
 
 mod apply;
 mod decide;
@@ -15,10 +15,8 @@ mod notes;
 mod peak;
 mod plan;
 mod remaining;
-mod resize;
 mod resource;
 mod rollout;
-mod sentinel_order;
 mod server;
 mod subject;
 #[cfg(test)]

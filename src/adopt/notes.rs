@@ -114,6 +114,7 @@ pub(super) fn format_note_if_undo_leaves_maxmemory(entry: &WorkloadAdoptionPlan)
     }
     let effect = entry
         .subject
+        .situation
         .restart
         .as_ref()
         .map(|restart| format!(" That {}.", restart.describe_effect_of_applying()))

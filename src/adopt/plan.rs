@@ -12,11 +12,12 @@ use super::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use super::server::QueriedServer;
 use super::subject::AdoptionCandidate;
 use crate::cluster::{ClusterReader, ReadError};
+use crate::command::{Printer, Scope};
 use crate::engine::OwnerRelation;
-use crate::kubernetes::{ObjectRef, quote_for_shell};
+use crate::kubernetes::ObjectRef;
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, StuckPod, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
-use crate::next::{TemplateOwner, describe_amounts};
+use crate::next::{Bound, TemplateOwner};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Measurement, advise_annotation};
@@ -46,29 +47,14 @@ pub(crate) struct PlanOptions {
 
 /// The command line of this run, without the flags that write or that give consent.
 pub(crate) struct AdoptCommand {
-    /// The arguments that choose the workloads.
-    pub(crate) scope: String,
-    /// True if `scope` names one workload.
-    pub(crate) names_workload: bool,
-    /// The other options, each after a space.
-    pub(crate) options: String,
-    /// Those of `options` that choose the cluster, which kubectl accepts too.
-    pub(crate) cluster_options: String,
+    pub(crate) scope: Scope,
+    pub(crate) printer: Printer,
 }
 
 impl AdoptCommand {
-    pub(super) fn for_same_workloads(&self) -> String {
-        format!("plimsoll adopt {}{}", self.scope, self.options)
+    pub(super) fn names_workload(&self) -> bool {
+        self.scope.target.is_some()
     }
-
-    pub(super) fn for_workload(&self, workload: &ObjectRef) -> String {
-        format!("plimsoll adopt {}{}", format_workload_arguments(workload), self.options)
-    }
-}
-
-pub(super) fn format_workload_arguments(workload: &ObjectRef) -> String {
-    let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
-    format!("{name} -n {}", quote_for_shell(&workload.namespace))
 }
 
 /// The part of an adoption plan that concerns one workload.
@@ -332,7 +318,7 @@ impl WorkloadAdoptionPlan {
             MaxmemoryAfterRollout::AlreadyConfigured => false,
             MaxmemoryAfterRollout::Lost(_) => true,
             MaxmemoryAfterRollout::AddedByWebhook | MaxmemoryAfterRollout::Unknown(_) => {
-                matches!(self.subject.template_owner, Some(TemplateOwner::GitOps(_) | TemplateOwner::Terraform))
+                matches!(self.subject.situation.owner, Some(TemplateOwner::GitOps(_) | TemplateOwner::Terraform))
             }
         };
         if !is_wanted || !self.decision.step.is_adoptable_or_adopted() {
@@ -341,7 +327,10 @@ impl WorkloadAdoptionPlan {
         let mut edits = Vec::new();
         for (container, bytes) in &self.decision.maxmemory_by_container {
             edits.push(match self.subject.first_limits.get(container) {
-                Some(limit) => format!("give container {container} {}", describe_amounts(Some(*limit), *bytes, None)),
+                Some(limit) => format!(
+                    "give container {container} {}",
+                    Bound { limit: Some(*limit), maxmemory: Some(*bytes) }.describe(None)
+                ),
                 None => self.subject.describe_how_to_set_maxmemory(container, *bytes),
             });
         }
@@ -351,7 +340,7 @@ impl WorkloadAdoptionPlan {
 
     /// Returns `None` if a commit of the measured values passes `check --before` as it is.
     pub(super) fn advise_accepting_annotation(&self) -> Option<String> {
-        let value = self.subject.restart.as_ref()?.accepting_annotation.as_ref()?;
+        let value = self.subject.situation.restart.as_ref()?.accepting_annotation.as_ref()?;
         Some(format!("for `check --before`, {}", advise_annotation(value)))
     }
 }

@@ -12,17 +12,16 @@ use super::server::QueriedServer;
 use crate::change::predict_restart;
 use crate::engine::{OPT_OUT, advise_images_entry, is_opted_out, takes_adopted_maxmemory};
 use crate::kubernetes::Quantity;
-use crate::kubernetes::capacity::count_updated_pods;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::next::{PodHold, RedisChange, ResizeCommand, StartStep, TemplateOwner};
+use crate::next::Situation;
 use crate::operators::{ResourceField, find_operator_of_resource};
 use crate::policy::{Action, MemorySize, Policies, Target};
 use crate::purpose::KnownPurpose;
 use crate::rules::maxmemory::first_limit::FirstLimit;
 use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
-use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, PodReplacement, SetMaxmemory};
+use crate::rules::{self, ADOPT, Derivation, MeasuredPeak, Measurement, SetMaxmemory};
 use crate::workload::{Container, Workload, depends_on_unknown_image};
 
 /// A workload with Redis servers that `adopt` considers.
@@ -50,10 +49,7 @@ pub(super) struct AdoptionCandidate {
     pub(super) ignore_list: Option<String>,
     /// True for a component in whose namespace a webhook is known to enforce.
     pub(super) is_enforced: bool,
-    /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
-    pub(super) start_step: Option<StartStep>,
-    pub(super) template_owner: Option<TemplateOwner>,
-    pub(super) hold: Option<PodHold>,
+    pub(super) situation: Situation,
     /// Names the settings that make the image known, if the maxmemory depends on that.
     pub(super) image_advice: Option<String>,
     pub(super) is_adopted: bool,
@@ -75,9 +71,6 @@ pub(super) struct AdoptionCandidate {
     pub(super) first_limits: BTreeMap<String, u64>,
     /// True if a master has replicas that this run did not measure.
     pub(super) has_unseen_replicas: bool,
-    pub(super) resize_command: Option<ResizeCommand>,
-    /// The effect of a rollout on the running servers.
-    pub(super) restart: Option<RedisChange>,
 }
 
 impl AdoptionCandidate {
@@ -101,9 +94,7 @@ impl AdoptionCandidate {
             written_maxmemory: None,
             ignore_list: None,
             is_enforced: false,
-            start_step: None,
-            template_owner: TemplateOwner::find(&workload, &stored),
-            hold: None,
+            situation: Situation::new(&workload, &stored),
             image_advice: None,
             is_adopted: adopt == Some("true"),
             has_only_peak: measurement.is_none() && MeasuredPeak::read(&stored).is_some(),
@@ -117,8 +108,6 @@ impl AdoptionCandidate {
             given_memory: None,
             first_limits: BTreeMap::new(),
             has_unseen_replicas: false,
-            resize_command: None,
-            restart: None,
             workload,
             stored,
             derivation,
@@ -134,15 +123,10 @@ impl AdoptionCandidate {
         );
         subject.masters = KnownMasters::from_manifest(manifest, policy.derivation);
         subject.default_memory = policy.default_memory.map(MemorySize::bytes);
-        subject.resize_command = Some(
-            ResizeCommand::new(manifest.name(), policy)
-                .with_selector_of(manifest.written_object())
-                .with_release_of(manifest.written_object(), subject.template_owner.as_ref()),
-        );
+        subject.situation = Situation::read(manifest, policies, is_enforced);
         subject.purpose = manifest.find_purpose(policies);
-        subject.hold = PodHold::find(manifest);
         subject.image_advice = advise_on_unknown_image(policies, manifest);
-        subject.read_operator(policies, manifest, is_enforced);
+        subject.read_operator(manifest, is_enforced);
         let Some(rule) = rules::entries().find(|entry| entry.info.adds_directive == Some(MAXMEMORY)) else {
             return subject;
         };
@@ -160,46 +144,36 @@ impl AdoptionCandidate {
         subject
     }
 
-    fn read_operator(&mut self, policies: &Policies, manifest: &ManifestWorkload, is_enforced: bool) {
-        let late_start = manifest.read_late_start(policies);
-        self.start_step = late_start.map(|late_start| StartStep::new(manifest, late_start, is_enforced));
+    fn read_operator(&mut self, manifest: &ManifestWorkload, is_enforced: bool) {
         if let Some(component) = manifest.component() {
             self.obstacle = find_obstacle(&self.stored, component);
             self.lasting_field = find_lasting_live_field(&self.stored, component);
             self.ignore_list = find_ignore_list(component);
             self.is_enforced = is_enforced;
             self.resource = Some(manifest.name().to_string());
-        } else if late_start.is_some() {
+        } else if self.situation.start_step.is_some() {
             self.obstacle = None;
         }
     }
 
     /// Predicts what the steps that may be printed do to the servers, whose answers `manifest` should have by now.
     pub(super) fn forecast_steps(&mut self, policies: &Policies, manifest: &ManifestWorkload) {
-        self.restart = predict_restart(manifest, PodReplacement::Rollout, policies);
-        if let Some(step) = self.start_step.as_mut().filter(|step| step.deletes_pods()) {
-            step.deletion = predict_restart(manifest, PodReplacement::Deletion, policies).map(Box::new);
-        }
-    }
-
-    /// Returns true if the workload is a component of a known operator's resource.
-    pub(super) fn is_component(&self) -> bool {
-        ObjectRef::of(&self.stored) != *self.workload_ref()
+        self.situation.add_forecasts(|step| predict_restart(manifest, step, policies));
     }
 
     /// Returns true if the new Pods of an operator get the maxmemory that `--now` sets.
     pub(super) fn keeps_adoption_in_new_pods(&self) -> bool {
-        let has_start_value = self.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods);
+        let has_start_value = self.situation.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods);
         self.obstacle.is_none() && (has_start_value || self.lasting_field.is_some())
     }
 
     pub(super) fn has_maxmemory_in_resource(&self) -> bool {
-        self.is_component() && self.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
+        self.situation.is_component && self.rollout.outlook == MaxmemoryAfterRollout::AlreadyConfigured
     }
 
     /// Returns true if a server has less maxmemory than its resource sets, and its operator will not send that.
     pub(super) fn is_behind_resource(&self, server: &QueriedServer) -> bool {
-        let is_never_sent = self.start_step.as_ref().is_some_and(|step| !step.late_start.is_sent_later);
+        let is_never_sent = self.situation.start_step.as_ref().is_some_and(|step| !step.late_start.is_sent_later);
         let configured = self.find_server_container(&server.container).and_then(configured_nonzero_maxmemory);
         let highest = server.limit.map_or(u64::MAX, |limit| self.derivation.ratio.of(limit) >> 20 << 20);
         let running = server.info.as_ref().map_or(u64::MAX, |sample| sample.maxmemory);
@@ -262,19 +236,13 @@ impl AdoptionCandidate {
 
     /// Returns the number of Pods that the workload should have.
     pub(super) fn expected_pod_count(&self) -> u64 {
-        let scheduled = self.stored.pointer("/status/desiredNumberScheduled").and_then(Value::as_u64);
-        self.workload.replicas.value().copied().or(scheduled).unwrap_or(1)
+        self.workload.count_expected_pods(&self.stored)
     }
 
-    /// Returns true if the workload's controller is replacing all its Pods.
-    pub(super) fn is_rolling_out(&self) -> bool {
-        let number = |pointer| self.stored.pointer(pointer).and_then(Value::as_u64).unwrap_or(0);
-        // The status counts even if it lags, because the annotations of `adopt` raise a Deployment's generation.
-        let updated = count_updated_pods(&self.stored);
-        number("/status/observedGeneration") > 0
-            && number("/spec/updateStrategy/rollingUpdate/partition") == 0
-            && self.restart.as_ref().is_some_and(|restart| restart.restarts)
-            && updated < self.expected_pod_count()
+    /// Returns true if a server's container has a memory limit, or shares that of its Pod.
+    pub(super) fn has_limit_in_pod(&self, server: &QueriedServer) -> bool {
+        let container = self.find_server_container(&server.container);
+        server.limit.is_some() || container.is_some_and(|container| container.memory.pod_limit.is_some())
     }
 
     pub(super) fn find_server_container(&self, name: &str) -> Option<&Container> {
@@ -311,7 +279,7 @@ impl AdoptionCandidate {
         let next_limit = model.memory.limit_bytes().or(self.first_limits.get(container_name).copied());
         Some(match self.rollout.maxmemory.get(container_name) {
             // The operator would replace any other value by the resource's.
-            Some(next) if self.is_component() && configured_nonzero_maxmemory(model).is_some() => {
+            Some(next) if self.situation.is_component && configured_nonzero_maxmemory(model).is_some() => {
                 (*next).min(self.derivation.ratio.of(limit) >> 20 << 20)
             }
             // The next rollout's value may not fit the running Pod: a user's maxmemory may exceed the limit, and a Pod

@@ -10,9 +10,9 @@ use super::eviction::describe_behaviour_at_maxmemory;
 use super::notes::{
     format_note_if_undo_leaves_maxmemory, is_undeclared_cache, list_cautions, list_policies_of_new_bounds,
 };
-use super::plan::{AdoptionPlan, WorkloadAdoptionPlan, format_workload_arguments};
+use super::plan::{AdoptionPlan, WorkloadAdoptionPlan};
 use super::remaining::{Hint, Progress, RemainingStep, StepGroup};
-use crate::command::kubectl_short_kind;
+use crate::command::{Adopt, AdoptAction, Command, Printer, Scope, kubectl_short_kind};
 use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
 use crate::purpose::PURPOSE;
 use crate::report::{Page, ToText, format_count_with_noun};
@@ -50,7 +50,7 @@ impl AdoptionPlan {
 
     fn write_plan(&self, page: &mut Page<'_>) -> io::Result<()> {
         let entries = self.list_workloads_by_progress();
-        if self.is_undo || self.command.names_workload {
+        if self.is_undo || self.command.names_workload() {
             entries.iter().try_for_each(|entry| self.write_workload_section(page, entry))?;
         } else {
             write_table(page, &entries)?;
@@ -107,8 +107,8 @@ impl AdoptionPlan {
             page.write_wrapped(&sentences.join(" "), 0)?;
         }
         for cache in caches {
-            let target = format_workload_arguments(cache.subject.workload_ref());
-            write_command(page, &format!("kubectl annotate {target}{} {PURPOSE}=cache", self.command.cluster_options))?;
+            let annotate = self.command.printer.format_kubectl("annotate", cache.subject.workload_ref());
+            write_command(page, &format!("{annotate} {PURPOSE}=cache"))?;
         }
         Ok(())
     }
@@ -163,14 +163,11 @@ impl AdoptionPlan {
 
     fn format_apply_command(&self) -> String {
         let subject = self.entries.first().map(|entry| &entry.subject);
-        let mut words = vec![self.command.for_same_workloads()];
-        words.extend(
-            subject
-                .and_then(|subject| subject.given_memory)
-                .map(|bytes| format!("--memory {}", Quantity::of_bytes(bytes))),
-        );
-        words.extend(subject.filter(|subject| subject.allows_eviction).map(|_| "--allow-eviction".to_owned()));
-        format!("{} --apply --now", words.join(" "))
+        self.command.printer.format(&Command::Adopt(Adopt {
+            memory: subject.and_then(|subject| subject.given_memory),
+            allows_eviction: subject.is_some_and(|subject| subject.allows_eviction),
+            ..Adopt::new(self.command.scope.clone(), AdoptAction::SetNow)
+        }))
     }
 }
 
@@ -189,7 +186,9 @@ fn write_steps(
             Some("These rollouts make the maxmemory permanent. The data comes back from a volume or a master:")
         }
         StepGroup::Other => None,
-        StepGroup::DeletesData => Some("These steps delete data, or may. They can wait for the owner's next deploy:"),
+        StepGroup::DeletesData => {
+            Some("These steps delete data, or may. Until they are taken, their servers can run out of memory:")
+        }
     };
     if let Some(heading) = heading.filter(|_| !steps.is_empty()) {
         writeln!(page.out)?;
@@ -240,7 +239,9 @@ fn write_table(page: &mut Page<'_>, entries: &[&WorkloadAdoptionPlan]) -> io::Re
         let style = if index == 0 { BOLD } else { Style::new() };
         writeln!(page.out, "{style}{}{style:#}", cells.join("  ").trim_end())?;
     }
-    page.write_wrapped("`plimsoll adopt KIND/NAME -n NAMESPACE` shows the details of one workload.", 0)
+    let scope = Scope { target: Some("KIND/NAME".to_owned()), ..Scope::namespace("NAMESPACE") };
+    let command = Printer::default().format(&Command::Adopt(Adopt::new(scope, AdoptAction::Show)));
+    page.write_wrapped(&format!("`{command}` shows the details of one workload."), 0)
 }
 
 /// Describes a workload by its most data, its lowest limit and its lowest maxmemory.

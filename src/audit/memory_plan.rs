@@ -9,7 +9,7 @@ use crate::impact::WithPods;
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::{Inventory, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::next::{BoundedServer, MemoryShortage, PodHold, ResizeCommand, StartStep, TemplateOwner, is_owned};
+use crate::next::{Bound, BoundedServer, MemoryShortage, ServerRole, Situation};
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::LoweredLimit;
 use crate::report::{AdoptionState, MemoryPlan, MoreMemory, WorkloadHistory};
@@ -18,8 +18,7 @@ use crate::rules::maxmemory::limit::{Need, Sizing};
 use crate::rules::maxmemory::reserved::ReservedMemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{
-    ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, PodReplacement, Ratio, Scene, Tristate,
-    has_no_maxmemory,
+    ADOPT, Context, Derivation, Door, Lifecycle, Measurement, OutageCause, Ratio, Scene, Tristate, has_no_maxmemory,
 };
 use crate::workload::{Surroundings, Workload};
 
@@ -87,6 +86,7 @@ pub(super) fn starts_with_maxmemory(workload: &ManifestWorkload, pod: &PodState)
 pub(super) fn plan_memory(
     workload: &ManifestWorkload,
     history: &WorkloadHistory,
+    pods: &[&PodState],
     policies: &Policies,
     is_enforced: Option<bool>,
     late_start: Option<LateStart>,
@@ -95,10 +95,8 @@ pub(super) fn plan_memory(
     let mut plan = MemoryPlan {
         is_enforced,
         may_need_secrets: may_need_secrets(workload),
-        template_owner: TemplateOwner::find(&workload.workload, workload.written_object()),
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
-        start_step: late_start.map(|late_start| StartStep::new(workload, late_start, is_enforced != Some(false))),
-        hold: PodHold::find(workload),
+        late_start,
         shortage: find_shortage(workload, policy),
         ..MemoryPlan::default()
     };
@@ -109,15 +107,9 @@ pub(super) fn plan_memory(
     if history.adoption == AdoptionState::None && history.incidents.is_empty() && workload.workload.live.is_empty() {
         return plan;
     }
-    plan.restart = predict_restart(workload, PodReplacement::Rollout, policies).map(Box::new);
-    if let Some(step) = plan.start_step.as_mut().filter(|step| step.deletes_pods()) {
-        step.deletion = predict_restart(workload, PodReplacement::Deletion, policies).map(Box::new);
-    }
-    plan.resize_command = Some(
-        ResizeCommand::new(workload.name(), policy)
-            .with_selector_of(workload.written_object())
-            .with_release_of(workload.written_object(), plan.template_owner.as_ref()),
-    );
+    let mut situation = Situation::read(workload, policies, is_enforced != Some(false));
+    situation.add_forecasts(|step| predict_restart(workload, step, policies));
+    situation.roles = list_roles(&workload.workload, pods);
     let measurement = Measurement::read_if_adopted(workload.written_object());
     if let Some(measurement) = &measurement {
         plan.adopted_maxmemory = list_adopted_maxmemory(workload, measurement, policy.derivation.ratio);
@@ -125,14 +117,25 @@ pub(super) fn plan_memory(
             .workload
             .servers()
             .filter_map(|server| server.memory.limit_bytes().or(measurement.limits.get(&server.name).copied()));
-        plan.adopted_limit = limits.max();
+        situation.bound = Bound { limit: limits.max(), maxmemory: plan.adopted_maxmemory.values().copied().max() };
     }
+    plan.situation = Some(Box::new(situation));
     let mut answers = workload.workload.live.iter().map(|server| &server.answers);
     let was_full = answers.any(|answers| answers.count_refused_writes() > 0 && !answers.has_room_for_its_peak());
     if was_full || history.incidents.iter().any(|incident| incident.fault == Some(OutageCause::Full)) {
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
+}
+
+/// Lists the role of each Pod's server; none unless all have answered.
+fn list_roles(workload: &Workload, pods: &[&PodState]) -> Vec<ServerRole> {
+    let find_role = |pod: &&PodState| {
+        let mut answers = workload.live.iter().filter(|server| server.name == pod.name.name);
+        let role = answers.find_map(|server| server.answers.info.text("role"))?;
+        Some(ServerRole { pod: pod.name.name.clone(), is_replica: role != "master" })
+    };
+    pods.iter().filter(|pod| pod.is_active).map(find_role).collect::<Option<_>>().unwrap_or_default()
 }
 
 /// Returns the reason why the next rollout of an adopted workload would not add its recorded limit.
@@ -195,18 +198,7 @@ fn double_memory(
     let present = server.memory.limit_bytes();
     let is_recorded = measurement.is_some_and(|measurement| measurement.limits.contains_key(&server.name));
     let floor = FirstLimit::for_server(server, policy.default_memory.map(MemorySize::bytes)).bytes();
-    let limit = sizing.limit(Need::Data(maxmemory), floor);
-
-    let has_written_limit = present.is_some() && !is_owned(workload.object(), server, "resources.limits.memory");
-    let has_written_maxmemory = !has_no_maxmemory(server) && !is_owned(workload.object(), server, MAXMEMORY);
-    Some(if present >= Some(needed) {
-        MoreMemory::ByHand { limit: None, maxmemory }
-    } else if present.is_none() && is_recorded && has_no_maxmemory(server) {
-        MoreMemory::Adopt { limit }
-    } else if has_written_maxmemory && !has_written_limit {
-        // `fix` raises a written maxmemory only together with a written limit.
-        MoreMemory::ByHand { limit: Some(limit), maxmemory }
-    } else {
-        MoreMemory::Fix { limit, maxmemory }
-    })
+    let limit = (present < Some(needed)).then(|| sizing.limit(Need::Data(maxmemory), floor));
+    let is_recorded = present.is_none() && is_recorded && has_no_maxmemory(server);
+    Some(MoreMemory { bound: Bound { limit, maxmemory: Some(maxmemory) }, is_recorded })
 }

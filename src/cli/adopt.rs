@@ -17,8 +17,9 @@ use super::output::{print_report, print_to_stdout, stderr, styled_stderr};
 use super::progress::{self, ProgressGuard};
 use crate::adopt::{AdoptCommand, AdoptionPlan, ApplyTiming, PlanOptions};
 use crate::cluster::{ClusterReader, ReadError};
+use crate::command::{Printer, Scope};
 use crate::impact::NamespaceMode;
-use crate::kubernetes::{Kind, quote_for_shell, to_printable_line};
+use crate::kubernetes::{Kind, to_printable_line};
 use crate::live::{ConnectionSettings, ServerCredentials, ServerQuerier, ServerSurvey};
 use crate::manifests::ManifestWorkload;
 use crate::policy::{MemorySize, Mode, WebhookNamespaceSelectors};
@@ -186,16 +187,14 @@ impl Adopt {
 
     /// Returns an `adopt` command line for the same servers, without the flags that write or that give consent.
     fn format_read_only_command(&self, namespace: Option<&str>) -> AdoptCommand {
-        let mut words = Vec::from_iter(self.target.as_deref().map(quote_for_shell));
-        words.push(namespace.map_or("-A".to_owned(), |namespace| format!("-n {}", quote_for_shell(namespace))));
-        if !self.selector.is_empty() {
-            words.push(format!("-l {}", quote_for_shell(&self.selector)));
-        }
         let secrets = if self.live_secrets { " --live-secrets" } else { "" };
-        let policies = self.policies.format_as_cli_options_with_file_overrides(&self.settings.given);
-        let cluster_options = self.cluster.format_as_cli_options();
-        let options = [secrets, &self.access.format_as_cli_options(), &cluster_options, &policies].concat();
-        AdoptCommand { scope: words.join(" "), names_workload: self.target.is_some(), options, cluster_options }
+        let (target, selector) = (self.target.clone(), self.selector.clone());
+        let printer = Printer {
+            cluster: self.cluster.format_as_cli_options(),
+            login: format!("{secrets}{}", self.access.format_as_cli_options()),
+            policies: self.policies.format_as_cli_options_with_file_overrides(&self.settings.given),
+        };
+        AdoptCommand { scope: Scope { target, namespace: namespace.map(str::to_owned), selector }, printer }
     }
 
     async fn connect_to_cluster(

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use super::args::workload::{GivenWorkload, WorkloadArgs};
 use super::failure::CliError;
 use super::output::{print_bytes, print_yaml_document};
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
 use crate::engine::{extend_ignore_annotation, set_ignore_annotation};
 use crate::fix::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
 use crate::kubernetes::{Kind, string_in_map, to_printable_line};
@@ -118,7 +119,8 @@ fn print_notes_on_values_of_pods(given: &GivenWorkload) -> Result<(), CliError> 
     }
     if !given.unmeasured.is_empty() {
         print_yaml_comment(&format!(
-            "{name}: its measurement is old or a Pod has restarted, so these lines have no memory limit; run `plimsoll adopt --apply --now` first"
+            "{name}: its measurement is old or a Pod has restarted, so these lines have no memory limit; run {} first",
+            format_adopt_in_message(Scope::of(name), AdoptAction::SetNow)
         ))?;
     }
     Ok(())

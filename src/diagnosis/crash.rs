@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::cure::{ContainerCli, RecoveryCommand, RecoveryStep, ServerEndpoint};
 use super::shape::{persists_data_on_claim, persists_data_on_ephemeral_volume};
+use crate::command::Command;
 use crate::kubernetes::{Inventory, ObjectRef, Quantity, array_at, quote_for_shell, scalar_to_string, text_at};
 use crate::redis::parse_image_version_if_publisher_is_known;
 use crate::rules::maxmemory::size;
@@ -140,7 +141,7 @@ impl CrashingContainer<'_> {
             // file.
             Some(file) if !has_start_changed || self.differs_from_previous_template_at("/metadata/annotations") => {
                 let advice = format!(
-                    "correct {} {}, or use `helm rollback`; `kubectl rollout undo` does not restore it",
+                    "correct {} {}, or use `helm rollback`; undoing the rollout does not restore it",
                     file.kind, file.name
                 );
                 let actions = vec![
@@ -183,12 +184,12 @@ impl CrashingContainer<'_> {
     }
 
     fn plan_rollback(&self) -> Option<RecoveryStep> {
-        let (object, number) = (&self.workload.object, self.previous.as_ref()?.number.to_string());
+        let (object, number) = (&self.workload.object, self.previous.as_ref()?.number);
         if self.resource != object || object.api_version != "apps/v1" {
             let advice = format!("undo the last change, and delete Pod {}", self.pod.name);
             return Some(RecoveryStep::new(advice, vec![RecoveryCommand::kubectl_command("edit", self.resource, &[])]));
         }
-        let mut actions = vec![RecoveryCommand::kubectl_command("rollout undo", object, &["--to-revision", &number])];
+        let mut actions = vec![RecoveryCommand::Run(Command::RollBack(object.clone(), number))];
         // A StatefulSet does not replace a Pod that is not ready, so the Pod has to be deleted.
         if object.kind == "StatefulSet" {
             actions.push(RecoveryCommand::kubectl_command("delete", self.pod, &["--ignore-not-found"]));

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::command::Command;
 use crate::kubernetes::ObjectRef;
 
 /// A recovery step for an outage: the advice, the commands to run, and the data that may be lost.
@@ -21,6 +22,7 @@ pub(crate) struct RecoveryStep {
 /// One command of a recovery step.
 #[derive(Debug, Clone)]
 pub(crate) enum RecoveryCommand {
+    Run(Command),
     Send {
         to: ServerEndpoint,
         words: Vec<String>,
@@ -114,16 +116,16 @@ impl RecoveryStep {
 
     /// Returns true if the step rolls the workload out with the same image, configuration and volumes.
     pub(crate) fn rolls_out(&self) -> bool {
-        self.actions
-            .iter()
-            .any(|action| matches!(action, RecoveryCommand::Kubectl { verb: "rollout restart" | "set resources", .. }))
+        self.actions.iter().any(|action| matches!(action, RecoveryCommand::Kubectl { verb: "set resources", .. }))
     }
 
     /// Returns true if the step changes a Kubernetes object in a way that the user's next deployment would overwrite.
     pub(crate) fn makes_change_that_next_deploy_overwrites(&self) -> bool {
         self.actions.iter().any(|action| {
-            let RecoveryCommand::Kubectl { verb, object, .. } = action else { return false };
-            ["patch", "edit", "rollout undo", "set resources"].contains(verb) && object.kind != "PersistentVolumeClaim"
+            let RecoveryCommand::Kubectl { verb, object, .. } = action else {
+                return matches!(action, RecoveryCommand::Run(Command::RollBack(..)));
+            };
+            ["patch", "edit", "set resources"].contains(verb) && object.kind != "PersistentVolumeClaim"
         })
     }
 

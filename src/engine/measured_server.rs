@@ -70,7 +70,8 @@ impl<'a> MeasuredServer<'a> {
                 Seen::Found(_) | Seen::Absent => {}
             }
         }
-        let are_all_bounded = bounded >= self.count_pods().max(1) && self.list_set_pods().count() <= MAX_PODS;
+        let are_all_bounded = bounded >= self.workload.count_expected_pods(self.stored).max(1)
+            && self.list_set_pods().count() <= MAX_PODS;
         let is_old = now.is_some_and(|now| !is_recent(self.measurement.time, now));
         (is_old && !are_all_bounded).then(|| "its data was measured over an hour ago".to_owned())
     }
@@ -87,18 +88,13 @@ impl<'a> MeasuredServer<'a> {
         self.measurement.set.iter().filter(|set| set.container == self.server.name).map(|set| &set.pod)
     }
 
-    fn count_pods(&self) -> u64 {
-        let scheduled = self.stored.pointer("/status/desiredNumberScheduled").and_then(Value::as_u64);
-        self.workload.replicas.value().copied().or(scheduled).unwrap_or(1)
-    }
-
     /// Lists the Pods whose maxmemory `adopt` set, and with them the other Pods of a StatefulSet.
     fn list_pods(&self) -> Vec<ObjectRef> {
         let workload = &self.workload.object;
         let mut names: BTreeSet<String> = self.list_set_pods().take(MAX_PODS).cloned().collect();
         if !names.is_empty() && workload.kind == "StatefulSet" {
             let first = self.stored.pointer("/spec/ordinals/start").and_then(Value::as_u64).unwrap_or(0);
-            for ordinal in first..first.saturating_add(self.count_pods()) {
+            for ordinal in first..first.saturating_add(self.workload.count_expected_pods(self.stored)) {
                 if names.len() == MAX_PODS {
                     break;
                 }

@@ -4,7 +4,8 @@ use serde_json::Value;
 
 use super::adoption::find_adopted_maxmemory;
 use super::request::intent::OPT_OUT;
-use crate::kubernetes::{Inventory, ObjectRef, quote_for_shell};
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
+use crate::kubernetes::{Inventory, ObjectRef};
 use crate::patch::{Entry, Key, ownership};
 use crate::policy::{Policies, Policy};
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -64,8 +65,8 @@ impl OverridingMaxmemory<'_> {
                 self.server.name
             ),
             format!(
-                "to hand it over, deploy your own maxmemory with a memory limit that fits it, then run `kubectl annotate {} {OPT_OUT}=true`",
-                format_arguments(workload)
+                "to hand it over, deploy your own maxmemory with a memory limit that fits it, then run `kubectl annotate{} {OPT_OUT}=true`",
+                Scope::of(workload)
             ),
             "both steps can restart its Pods, and a server that keeps no files on a volume then loses its keys"
                 .to_owned(),
@@ -73,13 +74,7 @@ impl OverridingMaxmemory<'_> {
     }
 }
 
-/// Names a workload on a command line.
-pub(super) fn format_arguments(workload: &ObjectRef) -> String {
-    let name = quote_for_shell(&format!("{}/{}", workload.kind.to_lowercase(), workload.name));
-    format!("{name} -n {}", quote_for_shell(&workload.namespace))
-}
-
 /// Formats the command that bounds a running workload at once.
 pub(super) fn format_adopt_command(workload: &ObjectRef) -> String {
-    format!("`plimsoll adopt {} --live-secrets --apply --now`", format_arguments(workload))
+    format_adopt_in_message(Scope::of(workload), AdoptAction::SetNow)
 }

@@ -90,6 +90,10 @@ impl RedisChange {
         self.restarts && self.notes.is_empty()
     }
 
+    pub(super) fn only_shares_folder(&self) -> bool {
+        self.shares_folder && self.data == Some(DataOutcome::AtRisk) && self.notes.len() == 1 && !self.dissolves_cluster
+    }
+
     pub(crate) fn keeps_data(&self) -> bool {
         matches!(self.data, Some(DataOutcome::FromMaster | DataOutcome::Loaded))
     }

@@ -2,10 +2,11 @@
 
 use serde_json::Value;
 
-use crate::kubernetes::{Pointer, quote_for_shell};
+use crate::command::Command;
+use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::ManifestWorkload;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct PodHold {
     /// The field in the workload, or in its operator's resource.
     field: Pointer,
@@ -54,10 +55,7 @@ impl PodHold {
     }
 
     /// Returns the commands that lift the hold of `target`, and that put it back.
-    pub(crate) fn format_release_and_return(&self, target: &str) -> [String; 2] {
-        [&self.released, &self.held].map(|value| {
-            let patch = self.field.nest(value.clone()).to_string();
-            format!("kubectl patch {target} --type=merge -p {}", quote_for_shell(&patch))
-        })
+    pub(super) fn list_release_and_return(&self, target: &ObjectRef) -> [Command; 2] {
+        [&self.released, &self.held].map(|value| Command::Patch(target.clone(), self.field.nest(value.clone())))
     }
 }

@@ -75,7 +75,7 @@ impl MemoryShortage {
 }
 
 /// Returns true if Plimsoll wrote the value at `path` of a container, and `object` still has it.
-pub(crate) fn is_owned(object: &Value, container: &Container, path: &str) -> bool {
+pub(super) fn is_owned(object: &Value, container: &Container, path: &str) -> bool {
     let applied = applied_values(with_mark_from_applied_plan(object).as_ref().unwrap_or(object));
     applied.iter().any(|value| value.holds && value.key.container == container.name && value.key.path == path)
 }

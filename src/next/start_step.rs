@@ -3,14 +3,15 @@
 use serde_json::json;
 
 use super::change::RedisChange;
+use crate::command::Command;
 use crate::engine::LateStart;
-use crate::kubernetes::{ObjectRef, Pointer, quote_for_shell};
+use crate::kubernetes::{ObjectRef, Pointer};
 use crate::manifests::ManifestWorkload;
 
 /// A new value of this annotation of a Pod template restarts the Pods.
 const RESTART_ANNOTATION: &str = "plimsoll.dev/restart";
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct StartStep {
     pub(crate) late_start: LateStart,
     /// The operator's resource if Plimsoll knows its kind, and otherwise the workload.
@@ -19,7 +20,9 @@ pub(crate) struct StartStep {
     /// The number of Pods that the workload should have.
     pod_count: Option<u64>,
     /// The effect of deleting the Pods; `None` unless [the step does that](Self::deletes_pods).
-    pub(crate) deletion: Option<Box<RedisChange>>,
+    pub(super) deletion: Option<RedisChange>,
+    /// The Pods that start without the maxmemory.
+    pub(crate) pods: Vec<String>,
 }
 
 impl StartStep {
@@ -29,7 +32,14 @@ impl StartStep {
         let stamp = workload.written_object()["metadata"]["resourceVersion"].as_str().unwrap_or("1");
         let scheduled = workload.object()["status"]["desiredNumberScheduled"].as_u64();
         let pod_count = scheduled.or(workload.workload.replicas.value().copied());
-        Self { late_start, target: workload.name().clone(), stamp: stamp.to_owned(), pod_count, deletion: None }
+        Self {
+            late_start,
+            target: workload.name().clone(),
+            stamp: stamp.to_owned(),
+            pod_count,
+            deletion: None,
+            pods: Vec::new(),
+        }
     }
 
     /// An unknown operator would undo a change of the Pod template, so no rollout can be started.
@@ -53,7 +63,7 @@ impl StartStep {
                 } else {
                     "replace its Pods"
                 };
-                let effect = self.deletion.as_deref().map(RedisChange::describe_effect_of_applying);
+                let effect = self.deletion.as_ref().map(RedisChange::describe_effect_of_applying);
                 let effect = effect.map(|effect| format!(". Deleting a Pod {effect}")).unwrap_or_default();
                 format!("{how}, so that the webhook gives them their maxmemory at each start{effect}")
             }
@@ -69,37 +79,24 @@ impl StartStep {
         }
     }
 
-    /// Returns the command that replaces `pods`; `None` if that would not help, or needs care.
-    pub(crate) fn format_command(&self, pods: &[String], cluster_options: &str) -> Option<String> {
-        if !self.late_start.reaches_new_pods {
-            return None;
-        }
-        let place = format!("-n {}{cluster_options}", quote_for_shell(&self.target.namespace));
-        let kind = self.target.kind.to_lowercase();
-        if let Some(delivery) = self.late_start.delivery {
-            // Other operators have kinds of the same name.
-            let target = quote_for_shell(&format!("{kind}.{}/{}", self.target.group(), self.target.name));
+    /// Lists the commands that replace the Pods; none if that would not help, or needs care.
+    pub(super) fn list_commands(&self) -> Vec<Command> {
+        let target = &self.target;
+        let is_safe = |deletion: &RedisChange| !deletion.shares_folder && deletion.notes.is_empty();
+        let mut commands = Vec::new();
+        if let Some(delivery) = self.late_start.delivery.filter(|_| self.late_start.reaches_new_pods) {
             let patch = Pointer::new(delivery.pod_annotations).nest(json!({RESTART_ANNOTATION: self.stamp}));
-            return Some(format!(
-                "kubectl patch {target} {place} --type=merge -p {}",
-                quote_for_shell(&patch.to_string())
-            ));
+            commands.push(Command::Patch(target.clone(), patch));
+        } else if let Some(count) = self.pod_count
+            && self.deletion.as_ref().is_some_and(is_safe)
+            && target.group() == "apps"
+        {
+            for pod in &self.pods {
+                commands.push(Command::DeletePod(ObjectRef::new("v1", "Pod", &target.namespace, pod)));
+                // A wait for the rollout fails under `OnDelete`, and for a ReplicaSet.
+                commands.push(Command::AwaitReady(target.clone(), count));
+            }
         }
-        let deletion = self.deletion.as_ref()?;
-        if deletion.shares_folder || !deletion.notes.is_empty() || self.target.group() != "apps" {
-            return None;
-        }
-        // `kubectl rollout status` fails under `OnDelete`, and for a ReplicaSet.
-        let ready = if kind == "daemonset" { "numberReady" } else { "readyReplicas" };
-        let condition = format!("--for='jsonpath={{.status.{ready}}}={}'", self.pod_count?);
-        let target = quote_for_shell(&format!("{kind}/{}", self.target.name));
-        let mut lines = Vec::new();
-        for pod in pods {
-            let pod = quote_for_shell(pod);
-            lines.push(format!(
-                "kubectl delete pod {pod} {place} && kubectl wait {target} {place} {condition} --timeout=10m"
-            ));
-        }
-        Some(lines.join(" && "))
+        commands
     }
 }

@@ -32,7 +32,7 @@ impl TemplateOwner {
             Self::GitOps(tool) => format!("{tool} deploys it, so commit {amounts} in Git"),
             Self::Terraform => format!("Terraform deploys it, so write {amounts} into its resource, and apply that"),
             Self::Resource(kind) => {
-                format!("its {kind} resets the Pod template, so only replacement Pods get the maxmemory")
+                format!("its {kind} resets the Pod template, so write {amounts} into that resource")
             }
         }
     }

@@ -15,6 +15,7 @@ use super::topology::{Sentinels, Strategy, Topology};
 use super::unknown_fact::UnknownFact;
 use crate::kubernetes::{Lookup, ObjectRef, Place, Pointer};
 use crate::redis::Passwords;
+use serde_json::Value;
 
 /// One workload that runs Redis servers or Sentinels.
 #[derive(Debug, Clone)]
@@ -78,6 +79,11 @@ impl Workload {
     /// The containers that run a Redis server.
     pub fn servers(&self) -> impl Iterator<Item = &Container> {
         self.containers.iter().filter(|container| container.role == Role::Server)
+    }
+
+    /// Returns the number of Pods that the workload should have. `stored` has the status of a DaemonSet.
+    pub(crate) fn count_expected_pods(&self, stored: &Value) -> u64 {
+        self.replicas.value().copied().or(stored["status"]["desiredNumberScheduled"].as_u64()).unwrap_or(1)
     }
 
     /// Adds the passwords that the servers and Sentinels would start with, however they get them.

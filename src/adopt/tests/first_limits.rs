@@ -6,10 +6,12 @@ use super::{MIB, after_apply, assert_not_adopted, plan, server, stateful_set_wit
 use crate::adopt::apply::ApplyTiming;
 use crate::adopt::decide::AdoptionStep;
 use crate::adopt::first_limit::choose_first_limits;
+use crate::adopt::json::format_resize_command;
 use crate::adopt::plan::{AdoptCommand, WorkloadAdoptionPlan, link_replicas_to_masters_and_update_decisions};
 use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::AdoptionCandidate;
 use crate::change::{RandomFieldDetector, judge_edit};
+use crate::command::{Printer, Scope};
 use crate::manifests::ManifestSet;
 use crate::policy::{PROFILE_NAMES, Policies};
 use crate::rules::Severity;
@@ -49,16 +51,12 @@ fn plan_without_limit(server: QueriedServer) -> WorkloadAdoptionPlan {
 }
 
 pub(super) fn adopt_command(options: &str) -> AdoptCommand {
-    AdoptCommand {
-        names_workload: false,
-        scope: "-A".to_owned(),
-        options: options.to_owned(),
-        cluster_options: options.to_owned(),
-    }
+    let printer = Printer { cluster: options.to_owned(), ..Printer::default() };
+    AdoptCommand { scope: Scope::default(), printer }
 }
 
 fn resize_command(entry: &WorkloadAdoptionPlan) -> String {
-    entry.format_resize_command(&adopt_command("")).unwrap()
+    format_resize_command(entry, &adopt_command("")).unwrap()
 }
 
 #[test]
@@ -77,7 +75,7 @@ fn only_the_memory_option_changes_a_recorded_limit() {
     let full = with_sample(unlimited(110), |sample| sample.maxmemory = 116 * MIB);
     let mut entry = decide_again(after_apply(decide_again(entry), vec![full]));
     assert_eq!(entry.subject.first_limits["redis"], 256 * MIB);
-    assert_eq!(resize_command(&entry), "plimsoll adopt statefulset/a -n shop --memory 320Mi --apply --now");
+    assert_eq!(resize_command(&entry), "plimsoll adopt sts/a -n shop --memory 320Mi --apply --now");
     assert_eq!(entry.describe_restart(), None);
     for (given, limit, maxmemory) in [(64, 320, 146), (1024, 1024, 481)] {
         entry.subject.given_memory = Some(given * MIB);
@@ -110,7 +108,7 @@ fn a_loading_replica_is_adopted_again_together_with_its_master() {
         plan_without_limit(loading).find_remaining_step(&adopt_command(""), &[]).unwrap().command.unwrap()
     };
     assert_eq!(find_command(true), "plimsoll adopt -A --apply --now");
-    assert_eq!(find_command(false), "plimsoll adopt statefulset/a -n shop --apply --now");
+    assert_eq!(find_command(false), "plimsoll adopt sts/a -n shop --apply --now");
 }
 
 #[test]
@@ -168,9 +166,9 @@ fn workloads_of_one_release_share_their_fix_command() {
 #[test]
 fn a_restart_is_printed_only_where_it_lasts() {
     for (change, command) in [
-        (json!({}), "kubectl rollout restart statefulset/a -n shop --context prod &&"),
+        (json!({}), "kubectl rollout restart sts/a -n shop --context prod &&"),
         (json!({"metadata": {"labels": {"argocd.argoproj.io/instance": "shop"}}}), "plimsoll fix . --workload"),
-        (json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}), "kubectl rollout restart statefulset/a"),
+        (json!({"spec": {"updateStrategy": {"type": "OnDelete"}}}), "kubectl rollout restart sts/a"),
     ] {
         let mut set = super::stateful_set(1);
         json_patch::merge(&mut set, &change);
@@ -197,7 +195,7 @@ fn a_rollout_under_way_is_not_started_again() {
         let mut entry = super::after_apply(plan_under(&policies("bounded"), &set, server(0, 10)), vec![bounded]);
         entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AlreadyConfigured;
         let printed = entry.find_remaining_step(&adopt_command(""), &[]).unwrap().command.unwrap_or_default();
-        assert_eq!(printed.split(" statefulset/a").next(), Some(command), "{change}");
+        assert_eq!(printed.split(" sts/a").next(), Some(command), "{change}");
     }
 }
 
@@ -232,7 +230,8 @@ fn printed_values_lower_no_other_servers_limit() {
     let mut set = super::stateful_set(1);
     let large = json!({"name": "large", "image": "redis:7.4", "resources": {"limits": {"memory": "4Gi"}}});
     set["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(large);
-    let values = super::plan(set, vec![server(0, 100)]).list_values_for_limit(512 << 20);
+    let values =
+        plan_under(&policies("bounded"), &set, server(0, 100)).subject.situation.files.list_values_for_limit(512 << 20);
     assert_eq!(values, ["container redis: resources.limits.memory=512Mi,resources.requests.memory=512Mi"]);
 }
 

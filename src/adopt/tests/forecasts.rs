@@ -299,7 +299,7 @@ fn find_step(entry: &WorkloadAdoptionPlan) -> RemainingStep {
 /// Returns `None` for a step that asks for no restart.
 fn read_action(step: &RemainingStep) -> Option<Action> {
     match step.command.as_deref() {
-        Some(command) if command.contains("delete pod") => Some(Action::DeletePods),
+        Some(command) if command.contains("delete pod/") => Some(Action::DeletePods),
         Some(command) if command.contains("Recreate") => Some(Action::ChangeTemplateUnderRecreate),
         Some(_) => Some(Action::ChangeTemplate),
         None if step.advice.contains("Deleting a Pod") => Some(Action::DeletePods),

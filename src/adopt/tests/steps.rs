@@ -91,7 +91,7 @@ fn a_stuck_pod_is_named_instead_of_a_wait() {
     entry.stuck_pod = Some(StuckPod { name: "a-0".to_owned(), reason: "Unschedulable" });
     let step = find_step(&entry);
     assert!(step.advice.contains("is stuck") && step.advice.contains("Unschedulable"), "{}", step.advice);
-    assert_eq!(step.command.unwrap(), "kubectl describe pod a-0 -n shop");
+    assert_eq!(step.command.unwrap(), "kubectl describe pod/a-0 -n shop");
 }
 
 fn list_steps_under_sentinels(strategy: Value) -> Vec<String> {
@@ -99,7 +99,7 @@ fn list_steps_under_sentinels(strategy: Value) -> Vec<String> {
     set["spec"]["updateStrategy"] = strategy;
     let mut entry = adopted(&set);
     entry.servers.push(with_sample(server(1, 10), |info| info.is_replica = true));
-    entry.subject.restart.as_mut().unwrap().has_sentinels_of_unknown_master = true;
+    entry.subject.situation.restart.as_mut().unwrap().has_sentinels_of_unknown_master = true;
     find_step(&entry).values
 }
 
@@ -113,7 +113,7 @@ fn under_sentinels_a_second_run_recalls_the_update_strategy() {
 #[test]
 fn under_sentinels_the_master_is_replaced_last() {
     let lines = list_steps_under_sentinels(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}));
-    let order = ["OnDelete", "rollout restart", "delete pod a-1", "FAILOVER", "delete pod a-0", "RollingUpdate"]
+    let order = ["OnDelete", "rollout restart", "delete pod/a-1", "FAILOVER", "delete pod/a-0", "RollingUpdate"]
         .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
     assert!(order.is_sorted() && lines.last().unwrap().contains(r#"{"partition":1}"#), "{lines:?}");
 }

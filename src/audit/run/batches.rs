@@ -108,11 +108,11 @@ impl AuditResults {
             history.verdict = verdict;
             let is_enforced = inputs.is_enforced_in(&workload.name().namespace);
             let late_start = workload.read_late_start(inputs.policies);
+            let pods = inputs.pods.list_pods_of_workload(&workload.workload.object);
             if late_start.is_some() {
-                let pods = inputs.pods.list_pods_of_workload(&workload.workload.object);
                 add_late_maxmemory_incident(&mut history.incidents, workload, &pods);
             }
-            history.memory_plan = plan_memory(workload, history, inputs.policies, is_enforced, late_start);
+            history.memory_plan = plan_memory(workload, history, &pods, inputs.policies, is_enforced, late_start);
             history.memory_plan.doubt = find_doubt(workload, &inputs.pods, inputs.policies);
         }
         self.cause_search.add_causes_to_incidents(

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::workload::TriagedWorkload;
-use crate::command::kubectl_short_kind;
-use crate::kubernetes::{Kind, ObjectRef, quote_for_shell};
+use crate::command::{Adopt, AdoptAction, Command, Printer, Scope};
+use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::report::{AuditNextStep, Incident, IncidentKind};
 
 /// Builds the commands that an audit suggests, with the audit's own options so that they read the same cluster and
@@ -13,18 +13,13 @@ use crate::report::{AuditNextStep, Incident, IncidentKind};
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct SuggestedCommandBuilder {
-    /// The options that selected the cluster, which kubectl accepts too.
-    pub(crate) cluster_options: String,
+    pub(crate) printer: Printer,
     /// The option that selects the audit's input: `--from-dump` with its paths, or `--live`.
     pub(crate) source_options: String,
     pub(crate) is_live: bool,
     /// The values of `--live-address`.
     pub(crate) live_addresses: Vec<String>,
-    /// The options that chose the policies.
-    pub(crate) policy_options: String,
-    /// The options that log in to running servers.
-    pub(crate) login_options: String,
-    /// True if those options name a source of passwords.
+    /// True if the options name a source of passwords.
     pub(crate) has_login: bool,
     /// The audit's TLS settings, written as options of `redis-cli`.
     pub(crate) tls_options: String,
@@ -48,14 +43,16 @@ pub(crate) enum LocalPasswordSource {
 }
 
 impl SuggestedCommandBuilder {
-    pub(super) fn format_adopt_command(&self, workloads: &[TriagedWorkload], flags: &str) -> String {
-        let needs_login = workloads.iter().any(|workload| workload.assessment.memory_plan.may_need_secrets);
-        let secrets = if needs_login && !self.has_login { " --live-secrets" } else { "" };
-        self.format_command_for_workloads(
-            &workloads.iter().map(TriagedWorkload::object_ref).collect::<Vec<_>>(),
-            "plimsoll adopt",
-            &format!("{secrets}{}{}{}{flags}", self.login_options, self.cluster_options, self.policy_options),
-        )
+    pub(super) fn lacks_login_for(&self, workloads: &[TriagedWorkload]) -> bool {
+        !self.has_login && workloads.iter().any(|workload| workload.assessment.memory_plan.may_need_secrets)
+    }
+
+    pub(super) fn format_adopt_command(&self, workloads: &[TriagedWorkload], action: AdoptAction) -> String {
+        let (objects, reads_secrets): (Vec<_>, _) =
+            (workloads.iter().map(TriagedWorkload::object_ref).collect(), self.lacks_login_for(workloads));
+        self.format_for_workloads(&objects, |scope| {
+            self.printer.format(&Command::Adopt(Adopt { reads_secrets, ..Adopt::new(scope, action) }))
+        })
     }
 
     /// Returns true if a step's command would only show what this audit, with these `--rule`s, has just shown.
@@ -67,32 +64,21 @@ impl SuggestedCommandBuilder {
         rules.iter().any(|rule| step.command == self.format_audit_command_for_rule(&workloads, rule))
     }
 
-    pub(super) fn format_command_to_adopt_namespace(&self, namespace: &str) -> String {
-        let Self { login_options, cluster_options, policy_options, .. } = self;
-        format!(
-            "plimsoll adopt -n {}{login_options}{cluster_options}{policy_options} --apply --now",
-            quote_for_shell(namespace)
-        )
-    }
-
     pub(super) fn format_audit_command(&self, workload: &ObjectRef) -> String {
+        let Printer { cluster, policies, .. } = &self.printer;
         format!(
-            "plimsoll audit{}{}{}{}",
-            format_arguments_selecting(&[workload]),
-            self.cluster_options,
-            self.policy_options,
+            "plimsoll audit{}{cluster}{policies}{}",
+            Scope::of(workload),
             self.format_audit_input_options(&[workload])
         )
     }
 
     pub(super) fn format_audit_command_for_rule(&self, workloads: &[&ObjectRef], rule: &str) -> String {
-        let (Self { cluster_options: cluster, policy_options: policies, .. }, source) =
-            (self, self.format_audit_input_options(workloads));
-        self.format_command_for_workloads(
-            workloads,
-            "plimsoll audit",
-            &format!(" --rule {}{cluster}{policies}{source}", quote_for_shell(rule)),
-        )
+        let Printer { cluster, policies, .. } = &self.printer;
+        let (rule, source) = (quote_for_shell(rule), self.format_audit_input_options(workloads));
+        self.format_for_workloads(workloads, |scope| {
+            format!("plimsoll audit{scope} --rule {rule}{cluster}{policies}{source}")
+        })
     }
 
     /// Returns the `source` option plus a `--live-address` for each of `workloads` that has one. The addresses of other
@@ -105,22 +91,21 @@ impl SuggestedCommandBuilder {
                 options.push(format!(" --live-address {}", quote_for_shell(address)));
             }
         }
-        if options.len() > 1 && !self.source_options.ends_with(&self.login_options) {
-            options.push(self.login_options.clone());
+        if options.len() > 1 && !self.source_options.ends_with(&self.printer.login) {
+            options.push(self.printer.login.clone());
         }
         options.concat()
     }
 
     /// Returns one command that covers all `workloads`, or one command for each namespace if `-n` selected the
     /// namespaces.
-    fn format_command_for_workloads(&self, workloads: &[&ObjectRef], command: &str, options: &str) -> String {
+    fn format_for_workloads(&self, workloads: &[&ObjectRef], format: impl Fn(Scope) -> String) -> String {
         let mut groups: BTreeMap<&str, Vec<&ObjectRef>> = BTreeMap::new();
         for workload in workloads {
             let namespace = if self.has_namespace_filter { workload.namespace.as_str() } else { "" };
             groups.entry(namespace).or_default().push(workload);
         }
-        let commands: Vec<String> =
-            groups.values().map(|group| format!("{command}{}{options}", format_arguments_selecting(group))).collect();
+        let commands: Vec<String> = groups.values().map(|group| format(Scope::covering(group))).collect();
         commands.join("; ")
     }
 
@@ -128,17 +113,7 @@ impl SuggestedCommandBuilder {
         if self.is_live || self.format_audit_input_options(&[workload]) != self.source_options {
             return self.format_audit_command(workload);
         }
-        format!(
-            "plimsoll audit{} --live{}{}{}",
-            format_arguments_selecting(&[workload]),
-            self.login_options,
-            self.cluster_options,
-            self.policy_options
-        )
-    }
-
-    pub(super) fn format_kubectl_command(&self, verb: &str, object: &ObjectRef) -> String {
-        format!("kubectl {verb}{}{}", format_arguments_selecting(&[object]), self.cluster_options)
+        self.printer.format(&Command::AuditLive(Scope::of(workload)))
     }
 
     /// Returns the `kubectl logs` command for a container that crashed or that a probe killed; `None` for other or past
@@ -151,27 +126,8 @@ impl SuggestedCommandBuilder {
         let run = if incident.restarts > 0 { " --previous" } else { "" };
         Some(format!(
             "{} -c {}{run}",
-            self.format_kubectl_command("logs", &pod),
+            self.printer.format_kubectl("logs", &pod),
             quote_for_shell(incident.container.as_ref()?)
         ))
     }
-}
-
-/// Returns the narrowest arguments that select all `objects`: `KIND/NAME`, `-n NAMESPACE` or `-A`.
-fn format_arguments_selecting(objects: &[&ObjectRef]) -> String {
-    let Some(first) = objects.first() else { return String::new() };
-    if objects.iter().any(|object| object.namespace != first.namespace) {
-        return " -A".to_owned();
-    }
-    let namespace =
-        if first.namespace.is_empty() { String::new() } else { format!(" -n {}", quote_for_shell(&first.namespace)) };
-    if objects.iter().any(|object| object != first) {
-        return namespace;
-    }
-    // A custom resource is named with its API group, since another kind may have the same name.
-    let kind = match Kind::of(first).filter(|kind| kind.is_defined_by_crd()) {
-        Some(kind) => format!("{}.{}", kind.plural, kind.group()),
-        None => kubectl_short_kind(first),
-    };
-    format!(" {}{namespace}", quote_for_shell(&format!("{kind}/{}", first.name)))
 }

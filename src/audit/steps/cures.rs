@@ -25,6 +25,7 @@ impl SuggestedCommandBuilder {
 
     fn format_action_as_shell_command(&self, action: &RecoveryCommand) -> String {
         match action {
+            RecoveryCommand::Run(command) => self.printer.format(command),
             RecoveryCommand::Send { to, words } => {
                 self.format_redis_cli_command(to, &format_shell_quoted_arguments(words), ClientStdin::Unused)
             }
@@ -67,15 +68,13 @@ impl SuggestedCommandBuilder {
                 format!("yes yes | {}", self.format_redis_cli_command(node, &arguments, ClientStdin::Piped))
             }
             RecoveryCommand::Kubectl { verb, object, arguments } => {
-                format!("{}{}", self.format_kubectl_command(verb, object), format_shell_quoted_arguments(arguments))
+                format!("{}{}", self.printer.format_kubectl(verb, object), format_shell_quoted_arguments(arguments))
             }
             RecoveryCommand::Debug { pod, image, fields, script, peer } => {
+                let (debug, script) = (self.printer.format_kubectl("debug", pod), quote_for_shell(script));
+                let (fields, image) = (quote_for_shell(&fields.to_string()), quote_for_shell(image));
                 let debug = format!(
-                    "echo {} | {} --image {} --profile baseline --custom /dev/stdin --attach -- sh -c {}",
-                    quote_for_shell(&fields.to_string()),
-                    self.format_kubectl_command("debug", pod),
-                    quote_for_shell(image),
-                    quote_for_shell(script)
+                    "echo {fields} | {debug} --image {image} --profile baseline --custom /dev/stdin --attach -- sh -c {script}"
                 );
                 match peer {
                     Some(peer) => {
@@ -155,7 +154,7 @@ impl SuggestedCommandBuilder {
     fn format_kubectl_exec_command(&self, console: &ContainerCli, flags: &str, command: &str) -> String {
         format!(
             "{} -c {}{flags} -- {command}",
-            self.format_kubectl_command("exec", &console.pod),
+            self.printer.format_kubectl("exec", &console.pod),
             quote_for_shell(&console.container)
         )
     }

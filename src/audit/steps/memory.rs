@@ -1,11 +1,12 @@
-//! The next steps that make a running server's maxmemory permanent, or give a full server more memory.
+//! Asks `next` for the steps that make a running server's bound last, or give a full server more memory.
 
 use std::collections::BTreeMap;
 
 use super::commands::SuggestedCommandBuilder;
 use super::workload::{TriagedWorkload, new_step_for_workloads};
-use crate::kubernetes::{ObjectRef, Quantity, to_printable_line};
-use crate::next::{StartStep, TemplateOwner, describe_amounts};
+use crate::command::{Adopt, AdoptAction, Command, Scope};
+use crate::kubernetes::{ObjectRef, to_printable_line};
+use crate::next::{self, Actor, Bound, Effect, Obstacle, RedisChange, Rollout, Situation, Step};
 use crate::report::{AuditNextStep, DataGrowthOutlook, IncidentKind, MoreMemory, WorkloadRisk};
 use crate::rules::maxmemory::size::format_redis_size;
 use crate::rules::{OutageCause, describe_refused_writes};
@@ -20,127 +21,105 @@ pub(super) fn list_steps_to_keep_maxmemory(
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
     // The key is the loss that a restart causes, so the harmless rollouts come first.
-    let mut rollouts: BTreeMap<Option<String>, Vec<&TriagedWorkload>> = BTreeMap::new();
-    let mut steps: Vec<AuditNextStep> = Vec::new();
-    let mut others = Vec::new();
+    let mut rollouts: BTreeMap<Option<String>, Vec<(&TriagedWorkload, Step)>> = BTreeMap::new();
+    let (mut steps, mut others) = (Vec::new(), Vec::new());
     for workload in workloads {
-        let assessment = workload.assessment;
-        if let Some(doubt) = &assessment.memory_plan.doubt {
-            let advice = format!("a rollout gives it no memory limit, because {doubt}; measure it again first");
-            let command = commands.format_adopt_command(&[*workload], " --apply --now");
-            steps.push(workload.new_step(WorkloadRisk::UntilRestart, &advice, command));
-            continue;
-        }
-        if !matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
-            continue;
-        }
-        let can_roll_out = assessment.is_adopted
-            && workload.object_ref().group() == "apps"
-            && assessment.memory_plan.template_owner.is_none();
-        match &assessment.memory_plan.restart {
-            // Its own step comes first.
-            _ if assessment.risk == WorkloadRisk::Dying => {}
-            _ if let Some(step) = find_step_for_held_pods(workload, commands) => others.push(step),
-            _ if let Some(step) = &assessment.memory_plan.start_step => {
-                others.push(build_step_to_replace_pods(workload, step, commands));
-            }
-            Some(restart) if can_roll_out && restart.is_plain_restart() => {
-                let loss = (!restart.keeps_data()).then(|| restart.describe_effect_of_applying());
-                rollouts.entry(loss).or_default().push(workload);
-            }
-            _ => others.push(build_step_without_rollout(workload, commands)),
+        let Some(server) = describe_unfinished_server(workload) else { continue };
+        let step = next::choose(&server);
+        if server.obstacle.is_some() {
+            steps.push(lay_out(workload, WorkloadRisk::UntilRestart, step, &server, commands));
+        } else if step.is_plain_rollout() {
+            let loss = server.restart.as_ref().filter(|_| step.effect != Effect::KeepsData);
+            rollouts.entry(loss.map(RedisChange::describe_effect_of_applying)).or_default().push((workload, step));
+        } else {
+            others.push(lay_out(workload, WorkloadRisk::UntilRestart, step, &server, commands));
         }
     }
-    steps.dedup_by(|step, earlier| step.command == earlier.command);
-    steps.extend(rollouts.into_iter().map(|(loss, group)| build_rollout_step(group, loss, commands)));
-    // The components of one resource share their step.
-    others.dedup_by(|step, earlier| step.workloads == earlier.workloads && step.command == earlier.command);
+    steps.extend(rollouts.into_iter().map(|(loss, group)| join_rollouts(group, loss, commands)));
     steps.extend(others);
+    // The components of one resource share their step.
+    steps.dedup_by(|step, earlier| step.workloads == earlier.workloads && step.command == earlier.command);
     steps.truncate(MAX_STEPS);
     steps
 }
 
-fn find_step_for_held_pods(workload: &TriagedWorkload, commands: &SuggestedCommandBuilder) -> Option<AuditNextStep> {
-    let plan = &workload.assessment.memory_plan;
-    let hold = plan.hold.as_ref()?;
-    let would_roll_out = match &plan.start_step {
-        Some(step) => step.late_start.reaches_new_pods,
-        None => workload.assessment.is_adopted && plan.template_owner.is_none(),
+/// Returns `None` unless the running servers have a bound that has yet to be made to last.
+fn describe_unfinished_server(workload: &TriagedWorkload) -> Option<Situation> {
+    let (assessment, model) = (workload.assessment, &workload.checked.workload);
+    let mut server = workload.situation()?.clone();
+    server.obstacle = assessment.memory_plan.doubt.clone().map(Obstacle::Outdated);
+    let has_limit = model.servers().all(|server| server.memory.most_bytes().is_some());
+    let configured = model.servers().map(|server| Some(server.config.as_ref()?.maxmemory.value()?.value));
+    let configured = configured.min().flatten().filter(|bytes| *bytes > 0);
+    match assessment.growth {
+        _ if server.obstacle.is_some() => {}
+        // Its own step comes first.
+        _ if assessment.risk == WorkloadRisk::Dying => return None,
+        DataGrowthOutlook::BoundedUntilRestart(running) if server.bound.maxmemory.or(configured).is_none() => {
+            // `fix` would derive another value than the one that somebody set by hand.
+            server.bound = Bound { limit: None, maxmemory: running };
+        }
+        DataGrowthOutlook::BoundedUntilRestart(_) => {}
+        DataGrowthOutlook::Bounded if !has_limit && server.bound.limit.is_some() => {}
+        _ => return None,
+    }
+    server.bound.maxmemory = server.bound.maxmemory.or(configured);
+    server.rollout = match configured {
+        None if !assessment.is_adopted => Rollout::LacksMaxmemory("no webhook is known to keep it".to_owned()),
+        _ if !has_limit && (!assessment.gets_limit || model.operator.is_some()) => {
+            Rollout::LacksLimit("no webhook is known to add one".to_owned())
+        }
+        None => Rollout::AddsMaxmemory,
+        Some(_) if has_limit => Rollout::Configured,
+        Some(_) => Rollout::AddsLimit,
     };
-    would_roll_out.then(|| {
-        let advice = format!("{}. This command prints the steps, and what they do to the data", hold.describe());
-        workload.new_step(WorkloadRisk::UntilRestart, &advice, commands.format_adopt_command(&[*workload], ""))
-    })
+    if let Some(start) = &mut server.start_step {
+        let late = assessment.incidents.iter().find(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
+        start.pods = late.map(|incident| incident.pods.clone()).unwrap_or_default();
+    }
+    Some(server)
 }
 
-fn build_rollout_step(
-    mut workloads: Vec<&TriagedWorkload>,
+fn lay_out(
+    workload: &TriagedWorkload,
+    risk: WorkloadRisk,
+    mut step: Step,
+    server: &Situation,
+    commands: &SuggestedCommandBuilder,
+) -> AuditNextStep {
+    if let [Command::Adopt(adopt)] = &mut step.commands[..] {
+        adopt.reads_secrets = commands.lacks_login_for(&[*workload]);
+    }
+    let (mut advice, command) = (step.describe(server), step.format_command(&commands.printer));
+    if step.actor == Actor::Owner && command.is_some() {
+        advice.push_str(". Run this in the folder of its manifests, and deploy them");
+    }
+    let manual = step.list_manual_commands(&commands.printer);
+    AuditNextStep { manual, ..workload.new_step(risk, &advice, command.unwrap_or_default()) }
+}
+
+fn join_rollouts(
+    mut rollouts: Vec<(&TriagedWorkload, Step)>,
     loss: Option<String>,
     commands: &SuggestedCommandBuilder,
 ) -> AuditNextStep {
-    workloads.truncate(MAX_ROLLOUTS);
-    let is_known = workloads.iter().all(|workload| workload.assessment.memory_plan.is_enforced.is_some());
-    let condition = if is_known { "" } else { ", if the webhook enforces there" };
-    let names: Vec<String> = workloads.iter().map(|workload| workload.checked.display_name()).collect();
+    rollouts.truncate(MAX_ROLLOUTS);
+    let (mut names, mut objects, mut lines, mut condition) = (Vec::new(), Vec::new(), Vec::new(), "");
+    for (workload, step) in &rollouts {
+        names.push(workload.checked.display_name());
+        objects.push(workload.object_ref());
+        // One at a time, so that no master restarts together with its replicas.
+        lines.push(to_printable_line(&commands.printer.format_in_order(&step.commands)));
+        if workload.assessment.memory_plan.is_enforced.is_none() {
+            condition = ", if the webhook enforces there";
+        }
+    }
     let effect = match loss {
         None => "The data comes back from a volume or a master".to_owned(),
-        Some(loss) => format!("That can lose data, and can wait. The rollout {loss}"),
+        Some(loss) => format!("That can lose data. The rollout {loss}"),
     };
     let message = format!("A rollout makes the maxmemory of {} permanent{condition}. {effect}", names.join(", "));
-    let objects: Vec<&ObjectRef> = workloads.iter().map(|workload| workload.object_ref()).collect();
-    let mut lines = Vec::new();
-    // One at a time, so that no master restarts together with its replicas.
-    for object in &objects {
-        let both = ["rollout restart", "rollout status"].map(|verb| commands.format_kubectl_command(verb, object));
-        lines.push(to_printable_line(&format!("{} --timeout=10m", both.join(" && "))));
-    }
     new_step_for_workloads(WorkloadRisk::UntilRestart, message, lines.join("\n"), &objects)
-}
-
-fn build_step_to_replace_pods(
-    workload: &TriagedWorkload,
-    step: &StartStep,
-    commands: &SuggestedCommandBuilder,
-) -> AuditNextStep {
-    let (assessment, plan) = (workload.assessment, &workload.assessment.memory_plan);
-    let incident = assessment.incidents.iter().find(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
-    let pods = incident.map_or(&[][..], |incident| &incident.pods);
-    let command = step.format_command(pods, &commands.cluster_options);
-    let advice =
-        if step.deletes_pods() { step.describe() } else { format!("{}{}", step.describe(), plan.describe_restart()) };
-    workload.new_step(WorkloadRisk::UntilRestart, &advice, command.unwrap_or_default())
-}
-
-fn build_step_without_rollout(workload: &TriagedWorkload, commands: &SuggestedCommandBuilder) -> AuditNextStep {
-    let plan = &workload.assessment.memory_plan;
-    if let Some((owner, maxmemory)) = plan.template_owner.as_ref().zip(plan.adopted_maxmemory.values().max()) {
-        let advice =
-            owner.describe_lasting_step(&describe_amounts(plan.adopted_limit, *maxmemory, plan.restart.as_deref()));
-        let fix = plan.resize_command.as_ref().zip(plan.adopted_limit).map(|(resize, limit)| resize.format(limit));
-        let (restart, command) = match owner {
-            TemplateOwner::GitOps(_) => (plan.describe_restart(), fix.unwrap_or_default()),
-            TemplateOwner::Terraform => (plan.describe_restart(), String::new()),
-            TemplateOwner::Resource(_) => Default::default(),
-        };
-        return workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{restart}"), command);
-    }
-    let (advice, command) = match plan.resize_command.as_ref().zip(plan.adopted_limit) {
-        _ if workload.assessment.is_adopted
-            && plan.restart.as_ref().is_some_and(|restart| restart.may_leave_no_master) =>
-        {
-            (
-                "to make the maxmemory permanent, replace the replicas, fail over, and then replace the old master. This command \
-             prints those steps",
-                commands.format_adopt_command(&[*workload], ""),
-            )
-        }
-        _ if workload.assessment.is_adopted => ("its next rollout makes the maxmemory permanent", String::new()),
-        Some((resize, limit)) if !plan.adopted_maxmemory.is_empty() => {
-            ("no webhook is known to keep its maxmemory, so write it into its manifests", resize.format(limit))
-        }
-        _ => ("its maxmemory lasts only until a restart, so write it into its configuration", String::new()),
-    };
-    workload.new_step(WorkloadRisk::UntilRestart, &format!("{advice}{}", plan.describe_restart()), command)
 }
 
 /// Returns one step for all workloads whose own maxmemory may be overridden.
@@ -148,7 +127,7 @@ pub(super) fn find_step_for_overridden_configs(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Option<AuditNextStep> {
-    let (mut names, mut objects) = (Vec::new(), Vec::new());
+    let (mut names, mut objects) = (Vec::new(), Vec::<&ObjectRef>::new());
     for workload in workloads {
         if let Some(bytes) = workload.assessment.memory_plan.overriding_maxmemory {
             names.push(format!("{} ({})", workload.checked.display_name(), format_redis_size(bytes)));
@@ -204,30 +183,15 @@ fn build_step_to_add_memory(
     advice: &str,
     commands: &SuggestedCommandBuilder,
 ) -> Option<AuditNextStep> {
-    let plan = &workload.assessment.memory_plan;
-    let by_hand = |limit: Option<u64>, maxmemory: u64| {
-        (
-            format!(
-                "deploy {}{}",
-                describe_amounts(limit, maxmemory, plan.restart.as_deref()),
-                plan.describe_restart()
-            ),
-            String::new(),
-        )
+    let MoreMemory { bound, is_recorded } = workload.assessment.memory_plan.more_memory?;
+    let known = workload.situation()?;
+    let why = if is_recorded {
+        advice.to_owned()
+    } else {
+        format!("{advice}: deploy {}", bound.describe(known.restart.as_ref()))
     };
-    let (how, command) = match (plan.more_memory?, &plan.resize_command) {
-        (MoreMemory::Adopt { limit }, _) => {
-            let flags = format!(" --memory {} --apply --now", Quantity::of_bytes(limit));
-            ("this needs no restart".to_owned(), commands.format_adopt_command(&[*workload], &flags))
-        }
-        (MoreMemory::Fix { limit, .. }, Some(resize)) => (
-            format!("run this in the folder of its manifests, and deploy them{}", plan.describe_restart()),
-            resize.format(limit),
-        ),
-        (MoreMemory::Fix { limit, maxmemory }, None) => by_hand(Some(limit), maxmemory),
-        (MoreMemory::ByHand { limit, maxmemory }, _) => by_hand(limit, maxmemory),
-    };
-    Some(workload.new_step(risk, &format!("{advice}: {how}"), command))
+    let server = Situation { bound, obstacle: Some(Obstacle::TooSmall { why, is_recorded }), ..known.clone() };
+    Some(lay_out(workload, risk, next::choose(&server), &server, commands))
 }
 
 /// Returns the step for replicas in other workloads, which hold all that their master holds.
@@ -240,6 +204,7 @@ pub(super) fn find_step_to_size_replicas(
     let replicas = servers.iter().filter_map(|server| server.answers.info.number("connected_slaves")).max()?;
     let advice = "its replicas in other workloads need that room too, so size them afterwards; the command asks first";
     (workload.assessment.memory_plan.more_memory.is_some() && replicas >= servers.len() as u64).then(|| {
-        workload.new_step(risk, advice, commands.format_command_to_adopt_namespace(&workload.object_ref().namespace))
+        let adopt = Adopt::new(Scope::namespace(&workload.object_ref().namespace), AdoptAction::SetNow);
+        workload.new_step(risk, advice, commands.printer.format(&Command::Adopt(adopt)))
     })
 }

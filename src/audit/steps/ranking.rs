@@ -8,13 +8,13 @@ use super::memory::{
     find_step_to_restore_limit, find_step_to_size_replicas, list_steps_to_keep_maxmemory,
 };
 use super::workload::{TriagedWorkload, new_step_for_workloads};
+use crate::command::AdoptAction;
 use crate::diagnosis::{RecoveryStep, ServingState};
 use crate::kubernetes::{ObjectRef, quote_for_shell};
 use crate::purpose::KnownPurpose;
 use crate::report::{
-    AuditNextStep, DataGrowthOutlook, Incident, IncidentKind, MoreMemory, ReadinessBlocker, RiskAssessment,
-    WorkloadRisk, find_harm_of_rule, find_high_severity_finding, format_count_with_noun,
-    list_unsuppressed_known_findings,
+    AuditNextStep, DataGrowthOutlook, Incident, IncidentKind, ReadinessBlocker, RiskAssessment, WorkloadRisk,
+    find_harm_of_rule, find_high_severity_finding, format_count_with_noun, list_unsuppressed_known_findings,
 };
 use crate::rules::{self, Finding, Harm, OutageCause, Severity};
 use crate::workload::{ADDRESS_ONLY_KIND, MemoryContent};
@@ -138,7 +138,7 @@ impl TriagedWorkload<'_> {
             find_step_to_restore_limit(self, risk).or_else(|| find_step_to_add_memory(self, risk, commands));
         let mut steps = Vec::new();
         // The stopgap would advise another size, or hide the adopted maxmemory from `adopt`.
-        let is_replaced = matches!(self.assessment.memory_plan.more_memory, Some(MoreMemory::Adopt { .. }))
+        let is_replaced = self.assessment.memory_plan.more_memory.is_some_and(|more| more.is_recorded)
             || (first.command.is_empty() && more_memory.as_ref().is_some_and(|step| !step.command.is_empty()));
         let mut contents =
             self.checked.workload.live.iter().filter_map(|server| server.answers.find_what_fills_maxmemory());
@@ -173,7 +173,9 @@ impl TriagedWorkload<'_> {
         };
         let risk = if incident.is_outage_or_recent_crash() { WorkloadRisk::Dying } else { WorkloadRisk::Endangered };
         let rolls_out = incident.recovery.as_ref().is_some_and(|cure| cure.rolls_out() && cure.data_loss.is_none());
-        let restart = if rolls_out { self.assessment.memory_plan.describe_restart() } else { String::new() };
+        let restart = self.situation().and_then(|server| server.restart.as_ref()).filter(|_| rolls_out);
+        let restart =
+            restart.map(|restart| format!("; a rollout {}", restart.describe_effect_of_applying())).unwrap_or_default();
         self.new_step(risk, &format!("{}; {advice}{restart}", incident.short_label()), command)
     }
 
@@ -186,9 +188,10 @@ impl TriagedWorkload<'_> {
             self.assessment.growth == DataGrowthOutlook::Unbounded && container.is_some_and(rules::has_no_maxmemory);
         let cause = incident.likely_cause.as_ref();
         match (incident.kind, cause.and_then(|cause| Some((&cause.rule, cause.fix.as_ref()?)))) {
-            (IncidentKind::OomKilled, _) if is_unbounded => {
-                ("measure its data, and give it a maxmemory".to_owned(), commands.format_adopt_command(&[*self], ""))
-            }
+            (IncidentKind::OomKilled, _) if is_unbounded => (
+                "measure its data, and give it a maxmemory".to_owned(),
+                commands.format_adopt_command(&[*self], AdoptAction::Show),
+            ),
             (_, Some((rule, fix))) => {
                 (format!("{rule}: {fix}"), commands.format_audit_command_for_rule(&[object], rule))
             }
@@ -197,7 +200,7 @@ impl TriagedWorkload<'_> {
                 None if !self.checked.workload.live.is_empty() => {
                     let logs = format!(
                         "{} -c {}",
-                        commands.format_kubectl_command("logs --previous", &pod),
+                        commands.printer.format_kubectl("logs --previous", &pod),
                         quote_for_shell(name)
                     );
                     (
@@ -220,7 +223,7 @@ impl TriagedWorkload<'_> {
                 let described = if incident.pods.is_empty() { object } else { &pod };
                 (
                     advice_for_blocker(incident.obstacle).to_owned(),
-                    commands.format_kubectl_command("describe", described),
+                    commands.printer.format_kubectl("describe", described),
                 )
             }
         }
@@ -251,7 +254,7 @@ impl TriagedWorkload<'_> {
         Some(self.new_step(
             WorkloadRisk::Open,
             &format_message_with_fix(finding),
-            commands.format_kubectl_command("edit", &finding.at.object),
+            commands.printer.format_kubectl("edit", &finding.at.object),
         ))
     }
 
@@ -262,7 +265,7 @@ impl TriagedWorkload<'_> {
         Some(self.new_step(
             WorkloadRisk::Endangered,
             &advice,
-            commands.format_kubectl_command("edit", self.object_ref()),
+            commands.printer.format_kubectl("edit", self.object_ref()),
         ))
     }
 }
@@ -337,17 +340,17 @@ fn list_steps_to_prevent_oom_kills(
         tier.push(workload.new_step(WorkloadRisk::WillDie, &advice, command));
     }
     let is_unenforced = unbounded.iter().all(|workload| workload.assessment.memory_plan.is_enforced == Some(false));
-    let (plan, flags) = if is_unenforced {
+    let (plan, action) = if is_unenforced {
         (
             "let the webhook enforce there first, since only it makes a new maxmemory last (docs/install.md#enforcing); then audit again",
-            "",
+            AdoptAction::Show,
         )
     } else if unbounded.iter().all(TriagedWorkload::has_kubernetes_object) {
-        ("measure the data, and set one without a restart where it fits; the command asks first", " --apply --now")
+        ("measure the data, and set one without a restart where it fits; the command asks first", AdoptAction::SetNow)
     } else {
-        ("measure the data, and see which maxmemory fits", "")
+        ("measure the data, and see which maxmemory fits", AdoptAction::Show)
     };
-    let command = if is_unenforced { String::new() } else { commands.format_adopt_command(&unbounded, flags) };
+    let command = if is_unenforced { String::new() } else { commands.format_adopt_command(&unbounded, action) };
     let fullest = unbounded.iter().max_by_key(|workload| workload.assessment.memory_usage_percent);
     let step = match (unbounded.as_slice(), fullest) {
         ([only], _) => {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::kubernetes::ObjectRef;
+use crate::next::Situation;
 use crate::report::{AuditNextStep, CheckedWorkload, RiskAssessment, WorkloadRisk};
 
 /// A workload with its risk assessment.
@@ -19,7 +20,11 @@ impl TriagedWorkload<'_> {
 
     pub(super) fn new_step(&self, risk: WorkloadRisk, advice: &str, command: String) -> AuditNextStep {
         let message = format!("{}: {advice}", self.checked.display_name());
-        AuditNextStep { risk, message, command, workloads: vec![self.object_ref().clone()] }
+        new_step_for_workloads(risk, message, command, &[self.object_ref()])
+    }
+
+    pub(super) fn situation(&self) -> Option<&Situation> {
+        self.assessment.memory_plan.situation.as_deref()
     }
 }
 
@@ -30,5 +35,5 @@ pub(super) fn new_step_for_workloads(
     objects: &[&ObjectRef],
 ) -> AuditNextStep {
     let distinct: BTreeSet<&ObjectRef> = objects.iter().copied().collect();
-    AuditNextStep { risk, message, command, workloads: distinct.into_iter().cloned().collect() }
+    AuditNextStep { risk, message, command, manual: Vec::new(), workloads: distinct.into_iter().cloned().collect() }
 }

@@ -13,6 +13,7 @@ use crate::audit::{LiveQueryResults, LiveQuerySettings, LocalPasswordSource, Sug
 use crate::cli::failure::CliError;
 use crate::cli::output::stderr;
 use crate::cli::progress;
+use crate::command::Printer;
 use crate::engine::OwnerRelation;
 use crate::kubernetes::{quote_for_shell, to_printable_line};
 use crate::live::{
@@ -177,7 +178,7 @@ impl RunningArgs {
         let secrets = if self.live_secrets { " --live-secrets" } else { "" };
         let (login, addresses) = (format!("{secrets}{}", access.format_as_cli_options()), self.live_address.clone());
         SuggestedCommandBuilder {
-            login_options: login,
+            printer: Printer { login, ..Printer::default() },
             has_login: self.live_secrets || access.live_password_file.is_some() || access.live_credentials.is_some(),
             live_addresses: addresses,
             tls_options: tls.concat(),

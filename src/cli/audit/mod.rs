@@ -30,6 +30,7 @@ use crate::audit::{
     AuditRun, RedisPodIndex, Shard, SuggestedCommandBuilder, add_next_steps, dry_run_fixes,
     find_webhook_settings_in_dump, measure_node_memory_in_dump,
 };
+use crate::command::Printer;
 use crate::kubernetes::{Kind, quote_for_shell};
 use crate::manifests::{ManifestSet, UnseenClusterObjects, describe_unjudged_objects};
 use crate::policy::{InstalledWebhookSettings, Mode, Policies, ShownAdvice, WebhookNamespaceSelectors};
@@ -304,16 +305,19 @@ impl Audit {
             self.from_dump.iter().map(|path| quote_for_shell(&path.display().to_string())).collect();
         let running = self.running.login_options_for_suggested_commands();
         let source = match paths.as_slice() {
-            [] if self.running.uses_port_forwards() => format!(" --live{}", running.login_options),
+            [] if self.running.uses_port_forwards() => format!(" --live{}", running.printer.login),
             [] => String::new(),
             paths => format!(" --from-dump {}", paths.join(" ")),
         };
         SuggestedCommandBuilder {
-            cluster_options: self.cluster.format_as_cli_options(),
+            printer: Printer {
+                cluster: self.cluster.format_as_cli_options(),
+                policies: self.policies.format_as_cli_options_with_file_overrides(&self.settings.given),
+                ..running.printer
+            },
             source_options: source,
             is_live: self.running.uses_port_forwards(),
             names_workloads: !self.names.is_empty(),
-            policy_options: self.policies.format_as_cli_options_with_file_overrides(&self.settings.given),
             has_namespace_filter: !self.named_namespaces().is_empty(),
             should_suggest_logs: !self.logs && self.from_dump.is_empty(),
             ..running

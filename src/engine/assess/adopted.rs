@@ -9,7 +9,7 @@ use crate::engine::measured_server::MeasuredServer;
 use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::intent::is_opted_out;
 use crate::engine::resource::{ComponentModel, Resource};
-use crate::engine::unread_config::format_arguments;
+use crate::engine::unread_config::format_adopt_command;
 use crate::kubernetes::{Lookup, ObjectRef};
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -48,10 +48,7 @@ impl Assessor<'_, '_> {
             if adds_limits && let Some(doubt) = doubt {
                 let clauses = vec![
                     format!("{} gets no memory limit, because {doubt}", object_name_or_kind(target)),
-                    format!(
-                        "measure again with `plimsoll adopt {} --live-secrets --apply --now`",
-                        format_arguments(target)
-                    ),
+                    format!("measure again with {}", format_adopt_command(target)),
                     "a server that holds more than its maxmemory evicts keys or refuses writes".to_owned(),
                 ];
                 return pack_clauses_into_warnings("Plimsoll", clauses);

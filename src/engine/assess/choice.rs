@@ -207,7 +207,7 @@ impl Assessor<'_, '_> {
             }
             _ => {}
         }
-        if let Some(why) = reason.describe(&assessed.component.model.object.namespace) {
+        if let Some(why) = reason.describe(&assessed.component.model.object) {
             assessment.withhold_fix_as_risky(&why, reason == Reason::OldVolume);
         }
     }

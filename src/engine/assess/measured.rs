@@ -3,9 +3,10 @@
 use serde_json::Value;
 
 use super::assessor::Assessor;
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
 use crate::engine::bound::{Measured, find_maxmemory};
 use crate::engine::resource::ComponentModel;
-use crate::kubernetes::{quote_for_shell, string_in_map};
+use crate::kubernetes::string_in_map;
 use crate::patch::ownership;
 use crate::policy::Mode;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
@@ -35,7 +36,7 @@ impl Assessor<'_, '_> {
             return Vec::new();
         };
         let measurement = self.find_data_size_measurement(resource);
-        let namespace = quote_for_shell(&old.model.object.namespace);
+        let adopt = format_adopt_in_message(Scope::of(&old.model.object), AdoptAction::Show);
         let mut warnings = Vec::new();
         let bounded = fixed.iter().filter_map(|finding| find_maxmemory_in_fix(finding));
         for (container, bytes) in bounded.filter(|(container, _)| self.is_first_maxmemory(old, container)) {
@@ -48,7 +49,7 @@ impl Assessor<'_, '_> {
             };
             warnings.push(format!(
                 "container {container} gets its first maxmemory, {}, but {caveat}: if it holds more, it evicts keys or \
-                 refuses writes. `plimsoll adopt -n {namespace}` measures it; a higher memory limit gives it room",
+                 refuses writes. {adopt} measures it; a higher memory limit gives it room",
                 size::format_redis_size(bytes)
             ));
         }
@@ -69,8 +70,8 @@ impl Assessor<'_, '_> {
         is_adopted_without_measurement.then(|| {
             format!(
                 "{ADOPT} takes effect at the next change of the Pod template, not when a Pod restarts. The data was not \
-                 measured: `plimsoll adopt -n {}` says whether it fits",
-                quote_for_shell(&old.model.object.namespace)
+                 measured: {} says whether it fits",
+                format_adopt_in_message(Scope::of(&old.model.object), AdoptAction::Show)
             )
         })
     }

@@ -2,7 +2,8 @@
 
 use jiff::Timestamp;
 
-use crate::kubernetes::quote_for_shell;
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
+use crate::kubernetes::ObjectRef;
 use crate::purpose::{PURPOSE, Purpose};
 use crate::rules::Derived;
 use crate::rules::maxmemory::size;
@@ -89,17 +90,17 @@ pub(crate) enum Reason {
 
 impl Reason {
     /// Returns `None` for a reason that the rule or the opt-out words, or that nobody is shown.
-    pub(crate) fn describe(self, namespace: &str) -> Option<String> {
+    pub(crate) fn describe(self, workload: &ObjectRef) -> Option<String> {
         Some(match self {
             Self::OptedOut | Self::MayHoldData | Self::OwnerHadOne => return None,
             Self::RollbackRanWithout => "this revision ran without it".to_owned(),
             Self::WouldEvict(purpose) => format!("this {purpose} would evict keys"),
             Self::MisspeltPurpose => format!("its annotation {PURPOSE} names no purpose"),
             Self::BelowData(Measured { bytes, time }) => format!(
-                "it held {} on {}; raise the limit, or measure again with `plimsoll adopt -n {} --apply`",
+                "it held {} on {}; raise the limit, or measure again with {}",
                 size::format_mb_rounded_up(bytes),
                 time.strftime("%Y-%m-%d"),
-                quote_for_shell(namespace)
+                format_adopt_in_message(Scope::of(workload), AdoptAction::Record)
             ),
             Self::OldVolume => "its volume may hold keys that would be evicted".to_owned(),
         })

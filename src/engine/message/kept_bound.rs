@@ -2,9 +2,9 @@
 
 use super::exception::format_exception_command;
 use super::warning::object_name_or_kind;
+use crate::command::Scope;
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::bound::LastBound;
-use crate::engine::unread_config::format_arguments;
 use crate::kubernetes::capacity::parse_quantity_as_bytes;
 use crate::kubernetes::{ObjectRef, Quantity, quote_for_shell, scalar_to_string, string_in_map};
 use crate::patch::ownership::{MEMORY_LIMIT_PATH, Rollout};
@@ -41,8 +41,8 @@ pub(crate) fn warn_of_kept_bound(assessor: &Assessor, target: &ObjectRef, rollou
     };
     lines.push(match limit.filter(|_| target.api_version == "apps/v1") {
         Some(limit) => format!(
-            "if it needs more memory, raise its limit in {ways} run: kubectl set resources {} -c {} --limits=memory={}",
-            format_arguments(target),
+            "if it needs more memory, raise its limit in {ways} run: kubectl set resources{} -c {} --limits=memory={}",
+            Scope::of(target),
             quote_for_shell(&first.container),
             Quantity::of_bytes(limit.saturating_mul(2))
         ),

@@ -1,13 +1,13 @@
 //! Formats a denied finding so that a developer needs nothing but the denial: the problem, each possible fix, and the
 //! YAML lines to write.
 
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
 use crate::engine::judge::ignore::{IGNORE_REASON, read_ignored_rule_ids};
 use crate::engine::message::redactor::Redactor;
 use crate::engine::message::snippet::Snippet;
 use crate::engine::message::{format_fix_advice, format_problem_with_location};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
-use crate::engine::unread_config::format_arguments;
 use crate::engine::verdict::Operation;
 use crate::kubernetes::{Pointer, Quantity, to_printable_line};
 use crate::policy::Policies;
@@ -76,8 +76,8 @@ impl DenialFormatter<'_> {
         Some(match peaks.into_values().max() {
             Some(peak) => format!("  Note: its measured peak of {} does not fit", size::format_mb_rounded_up(peak)),
             None => format!(
-                "  Or: if it holds less, measure it with `plimsoll adopt {} --live-secrets --apply`, and repeat this within an hour",
-                format_arguments(&request.target)
+                "  Or: if it holds less, measure it with {}, and repeat this within an hour",
+                format_adopt_in_message(Scope::of(&request.target), AdoptAction::Record)
             ),
         })
     }

@@ -1,12 +1,12 @@
 //! Warns of an update that lowers a maxmemory, whether Plimsoll or the user wrote the value.
 
 use super::ratchet::component_at_last_rollout;
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
 use crate::engine::bound::find_maxmemory;
 use crate::engine::message::warning::{object_name_or_kind, pack_clauses_into_warnings};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::{ComponentModel, find_component};
-use crate::kubernetes::quote_for_shell;
 use crate::patch::ownership;
 use crate::patch::ownership::ParsedMark;
 use crate::policy::{Action, Policies};
@@ -45,8 +45,8 @@ pub(super) fn warn_of_lower_maxmemory(policies: &Policies, review: &Review) -> V
                         describe_behaviour_above_maxmemory(server)
                     ),
                     format!(
-                        "`plimsoll adopt -n {} --live-secrets` measures the data",
-                        quote_for_shell(&request.target.namespace)
+                        "{} measures the data",
+                        format_adopt_in_message(Scope::namespace(&request.target.namespace), AdoptAction::Show)
                     ),
                     "the earlier manifest restores maxmemory".to_owned(),
                 ];

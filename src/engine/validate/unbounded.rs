@@ -9,6 +9,7 @@ use super::raised_maxmemory::describe_raise_above_start_value;
 use super::ratchet::component_at_last_rollout;
 use super::unknown_images::describe_unknown_images;
 use super::unplaced_maxmemory::describe_unplaced_maxmemory;
+use crate::command::{AdoptAction, Scope, format_adopt_in_message};
 use crate::engine::adoption::{find_adopted_maxmemory, may_give_pods_maxmemory};
 use crate::engine::assess::assessor::Assessor;
 use crate::engine::bound::{find_maxmemory, find_recorded_maxmemory};
@@ -17,7 +18,7 @@ use crate::engine::request::intent::{OPT_OUT, is_opted_out};
 use crate::engine::request::kind::RequestKind;
 use crate::engine::request::review::Review;
 use crate::engine::resource::find_component;
-use crate::engine::unread_config::{format_adopt_command, format_arguments, list_overriding_maxmemory};
+use crate::engine::unread_config::{format_adopt_command, list_overriding_maxmemory};
 use crate::engine::verdict::Judged;
 use crate::kubernetes::{ObjectRef, string_in_map};
 use crate::patch::ownership::{ParsedMark, have_same_pod_template};
@@ -255,7 +256,7 @@ fn describe_loss(review: &Review, maxmemory: u64) -> Vec<String> {
 }
 
 fn describe_return_to_adoption(target: &ObjectRef, before: u64, after: u64) -> Vec<String> {
-    let (name, arguments) = (object_name_or_kind(target), format_arguments(target));
+    let (name, arguments) = (object_name_or_kind(target), Scope::of(target));
     let mut clauses = vec![format!(
         "{name} is still adopted, so its Pods get maxmemory {} although its template has none",
         size::format_redis_size(after)
@@ -266,7 +267,7 @@ fn describe_return_to_adoption(target: &ObjectRef, before: u64, after: u64) -> V
             "that is below the earlier {before}, and a server that holds more evicts keys or refuses writes"
         ));
     }
-    clauses.push(format!("`plimsoll adopt {arguments} --live-secrets --undo` ends that at once"));
-    clauses.push(format!("`kubectl annotate {arguments} {ADOPT}-` ends it for new Pods"));
+    clauses.push(format!("{} ends that at once", format_adopt_in_message(arguments.clone(), AdoptAction::Undo)));
+    clauses.push(format!("`kubectl annotate{arguments} {ADOPT}-` ends it for new Pods"));
     clauses
 }

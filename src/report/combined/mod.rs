@@ -55,6 +55,7 @@ impl SavedReport {
             let lines: Vec<String> =
                 step.list_command_lines().map(|line| name_context_in_command(&line, &context)).collect();
             step.command = lines.join("\n");
+            step.manual = step.manual.iter().map(|line| name_context_in_command(line, &context)).collect();
         }
     }
 

@@ -301,7 +301,7 @@ impl Page<'_> {
             let message = to_printable_line(&step.message);
             let message = self.width.map_or_else(|| message.clone(), |width| wrap_with_hanging_indent(&message, width));
             writeln!(self.out, "  {0}{number}.{0:#} {message}", style_for_risk(step.risk))?;
-            for line in step.list_command_lines() {
+            for line in step.list_lines() {
                 writeln!(self.out, "       {BOLD}{line}{BOLD:#}")?;
             }
         }

@@ -173,7 +173,7 @@ fn write_incidents(page: &mut Page<'_>, workload_summary: &WorkloadSummary, step
     }
     for step in steps.iter().filter(|step| step.workloads == std::slice::from_ref(&workload_summary.workload.object)) {
         page.write_wrapped(&format!("next step: {}", step.message), 2)?;
-        for line in step.list_command_lines() {
+        for line in step.list_lines() {
             writeln!(page.out, "    {BOLD}{line}{BOLD:#}")?;
         }
     }

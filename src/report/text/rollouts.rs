@@ -160,7 +160,7 @@ impl Page<'_> {
         let without = report.rollouts.iter().filter(|rollout| rollout.stays_without_maxmemory);
         let mut needs_no_limit = BTreeSet::new();
         for (checked, assessment) in report.list_workloads_with_risk() {
-            if checked.workload.operator.is_none() || assessment.memory_plan.start_step.is_some() {
+            if checked.workload.operator.is_none() || assessment.memory_plan.late_start.is_some() {
                 needs_no_limit.insert(&checked.workload.object);
             }
         }

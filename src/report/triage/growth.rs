@@ -21,7 +21,7 @@ impl DataGrowthOutlook {
             is_live && finding.severity == Severity::High && find_harm_of_rule(finding) == Some(Harm::OomKill)
         });
         let incidents = &history.incidents;
-        let late_start = history.memory_plan.start_step.as_ref().map(|step| step.late_start);
+        let late_start = history.memory_plan.late_start;
         let starts_unbounded = incidents.iter().any(|incident| incident.kind == IncidentKind::WithoutMaxmemory);
         // No rollout writes the value into an operator's template, so its Pods decide.
         let has_start_values =

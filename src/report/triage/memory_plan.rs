@@ -1,8 +1,9 @@
-//! What the next steps need to know about a workload's memory and its restart.
+//! What an audit knows about a workload's memory and its restart.
 
 use std::collections::BTreeMap;
 
-use crate::next::{MemoryShortage, PodHold, RedisChange, ResizeCommand, StartStep, TemplateOwner};
+use crate::engine::LateStart;
+use crate::next::{Bound, MemoryShortage, Situation};
 
 /// Amounts are in bytes.
 #[derive(Debug, Default)]
@@ -13,21 +14,16 @@ pub(crate) struct MemoryPlan {
     pub(crate) may_need_secrets: bool,
     /// The maxmemory that `adopt` set, for each container whose template has none.
     pub(crate) adopted_maxmemory: BTreeMap<String, u64>,
-    /// The limit from which that maxmemory was derived.
-    pub(crate) adopted_limit: Option<u64>,
-    /// The reason why the data may have outgrown that limit, if no rollout has written it yet.
+    /// The reason why the data may have outgrown its recorded limit, if no rollout has written that yet.
     pub(crate) doubt: Option<String>,
-    /// The effect of a rollout. It is predicted only where a step may need it.
-    pub(crate) restart: Option<Box<RedisChange>>,
-    pub(crate) resize_command: Option<ResizeCommand>,
-    pub(crate) template_owner: Option<TemplateOwner>,
+    /// It is read only where a step may need it.
+    pub(crate) situation: Option<Box<Situation>>,
     /// True if Terraform's `kubernetes_manifest` deploys the workload.
     pub(crate) is_terraform_manifest: bool,
     /// Plimsoll's maxmemory, if it overrides a configuration that can't be read.
     pub(crate) overriding_maxmemory: Option<u64>,
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
-    pub(crate) start_step: Option<StartStep>,
-    pub(crate) hold: Option<PodHold>,
+    pub(crate) late_start: Option<LateStart>,
     pub(crate) more_memory: Option<MoreMemory>,
     pub(crate) shortage: Option<MemoryShortage>,
 }
@@ -52,28 +48,8 @@ impl LoweredLimit {
 
 /// The change that gives a full server more room.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum MoreMemory {
-    /// Its limit is only recorded, so `adopt --memory` needs no restart.
-    Adopt {
-        limit: u64,
-    },
-    Fix {
-        limit: u64,
-        maxmemory: u64,
-    },
-    /// `limit` is `None` if the present one is enough.
-    ByHand {
-        limit: Option<u64>,
-        maxmemory: u64,
-    },
-}
-
-impl MemoryPlan {
-    /// Returns a clause such as `; a rollout restarts it; its data comes back from …`, or nothing.
-    pub(crate) fn describe_restart(&self) -> String {
-        self.restart
-            .as_ref()
-            .map(|restart| format!("; a rollout {}", restart.describe_effect_of_applying()))
-            .unwrap_or_default()
-    }
+pub(crate) struct MoreMemory {
+    pub(crate) bound: Bound,
+    /// True if its limit is only recorded, so that `adopt --memory` needs no restart.
+    pub(crate) is_recorded: bool,
 }

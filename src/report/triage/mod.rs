@@ -31,22 +31,23 @@ impl RunReport {
     /// Sorts the workloads by risk, and keeps only the findings of `rules` unless that is empty. `histories` is in the
     /// order of the workloads, and may be shorter.
     pub(crate) fn sort_by_risk(&mut self, histories: Vec<WorkloadHistory>, rules: Vec<String>) {
-        let patched = self.rollouts.iter().filter(|rollout| {
-            rollout.denied.is_empty() && rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule))
-        });
-        let patched: HashMap<&ObjectRef, &NextRollout> = patched.map(|rollout| (&rollout.workload, rollout)).collect();
+        let admitted = self.rollouts.iter().filter(|rollout| rollout.denied.is_empty());
+        let admitted: HashMap<&ObjectRef, &NextRollout> =
+            admitted.map(|rollout| (&rollout.workload, rollout)).collect();
         let mut histories = histories.into_iter();
         let mut all = Vec::with_capacity(self.workloads.len());
         for mut checked in std::mem::take(&mut self.workloads) {
             let history = histories.next().unwrap_or_default();
             let rollout =
-                patched.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
-            let assessment = RiskAssessment::new(&checked, history, rollout.is_some());
+                admitted.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
+            let gets_limit = rollout.is_some_and(|rollout| rollout.patched.iter().any(|rule| adds_limit(rule)));
+            let rollout = rollout.filter(|rollout| rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule)));
+            let assessment = RiskAssessment { gets_limit, ..RiskAssessment::new(&checked, history, rollout.is_some()) };
             if matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
                 checked.adopted_maxmemory.clone_from(&assessment.memory_plan.adopted_maxmemory);
             }
             if let Some(rollout) = rollout.filter(|_| assessment.is_adopted) {
-                suppress_findings_settled_by_adoption(&mut checked, rollout);
+                suppress_findings_settled_by_adoption(&mut checked, rollout, gets_limit);
             }
             if rules.is_empty() {
                 flag_findings_unrelated_to_incidents(&mut checked, &assessment.incidents);
@@ -97,10 +98,12 @@ impl RunReport {
     }
 }
 
+fn adds_limit(rule: &str) -> bool {
+    rules::entry(rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
+}
+
 /// Suppresses the findings on the memory of an adopted workload that its next rollout repairs.
-fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout: &NextRollout) {
-    let is_limit = |rule: &str| rules::entry(rule).is_some_and(|entry| entry.info.with_first_limit.is_some());
-    let gets_limit = rollout.patched.iter().any(|rule| is_limit(rule));
+fn suppress_findings_settled_by_adoption(checked: &mut CheckedWorkload, rollout: &NextRollout, gets_limit: bool) {
     for finding in &mut checked.findings {
         let judged = &mut finding.judged;
         let Some(entry) = rules::entry(&judged.finding.rule) else { continue };

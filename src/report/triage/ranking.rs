@@ -53,6 +53,8 @@ pub(crate) struct RiskAssessment {
     pub(crate) growth: DataGrowthOutlook,
     /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
     pub(crate) is_adopted: bool,
+    /// True if the webhook adds a memory limit at the next rollout.
+    pub(crate) gets_limit: bool,
     pub(crate) lowered_limit: Option<super::memory_plan::LoweredLimit>,
     pub(crate) memory_plan: MemoryPlan,
     /// The percentage of its memory limit that the fullest server uses; `None` if that is unmeasured or below 50.
@@ -110,10 +112,18 @@ pub(crate) struct AuditNextStep {
     pub(crate) message: String,
     /// The shell command for the step; empty if the step needs a decision by the user.
     pub(crate) command: String,
+    /// The commands and instructions of a step that a person takes one at a time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) manual: Vec<String>,
     pub(crate) workloads: Vec<ObjectRef>,
 }
 
 impl AuditNextStep {
+    /// Lists the lines of the command, and then the manual ones.
+    pub(crate) fn list_lines(&self) -> impl Iterator<Item = String> {
+        self.list_command_lines().chain(self.manual.iter().map(|line| crate::kubernetes::to_printable_line(line)))
+    }
+
     /// Lists the lines of the command. Only a step of rollouts has several.
     pub(crate) fn list_command_lines(&self) -> impl Iterator<Item = String> {
         let lines = self.command.split_terminator(|letter| letter == '\n' && self.risk == WorkloadRisk::UntilRestart);

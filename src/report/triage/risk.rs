@@ -63,8 +63,8 @@ impl RiskAssessment {
         let WorkloadHistory { mut incidents, adoption, lowered_limit, memory_plan, mut verdict } = history;
         let is_bounded = matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_));
         // The deploys of these tools may get no patch, but their Pods do.
-        let reaches_pods = (memory_plan.template_owner.is_some()
-            || memory_plan.start_step.as_ref().is_some_and(|step| step.late_start.reaches_new_pods))
+        let reaches_pods = (memory_plan.situation.as_ref().is_some_and(|server| server.owner.is_some())
+            || memory_plan.late_start.is_some_and(|start| start.reaches_new_pods))
             && memory_plan.is_enforced == Some(true);
         let is_adopted =
             is_bounded && (rollout_adds_maxmemory || reaches_pods) && !memory_plan.adopted_maxmemory.is_empty();
@@ -94,7 +94,7 @@ impl RiskAssessment {
         if let Some(lowered) = lowered_limit.as_ref().filter(|_| growth.leads_to_oom_kill()) {
             memory = format!("{memory}; {}", lowered.describe());
         }
-        if is_bounded && memory_plan.start_step.is_some() && memory_plan.adopted_maxmemory.is_empty() {
+        if is_bounded && memory_plan.late_start.is_some() && memory_plan.adopted_maxmemory.is_empty() {
             "only the running servers have a maxmemory; a server that restarts runs without, until its operator sends one"
                 .clone_into(&mut memory);
         } else if is_adopted {
@@ -108,6 +108,7 @@ impl RiskAssessment {
             verdict,
             growth,
             is_adopted,
+            gets_limit: false,
             lowered_limit,
             memory_plan,
             memory_usage_percent: fill,

@@ -43,7 +43,7 @@ pub(crate) enum Cascade {
 
 impl Precaution {
     /// The option of `kubectl patch` that gives a Deployment the strategy `Recreate`.
-    pub(crate) const RECREATE_PATCH: &str = r#" -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}'"#;
+    const RECREATE_PATCH: &str = r#" -p '{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}'"#;
 
     /// Returns the precaution of deleting a bare Pod, whose containers can't be updated; `None` for other workloads.
     pub(crate) fn delete_if_bare_pod(workload: &ObjectRef) -> Option<Self> {

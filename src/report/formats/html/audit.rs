@@ -51,7 +51,7 @@ pub(super) fn render_next_steps(report: &SavedReport) -> Markup {
         return html! {};
     }
     let steps = html! {
-        ol.steps { @for step in report.next_steps() { li { bdi { (step.message) } @if !step.command.is_empty() { pre { code { (step.command) } } } } } }
+        ol.steps { @for step in report.next_steps() { li { bdi { (step.message) } @if step.list_lines().next().is_some() { pre { code { (step.list_lines().collect::<Vec<_>>().join("\n")) } } } } } }
     };
     render_section(report, "steps", "Next steps", &steps)
 }
