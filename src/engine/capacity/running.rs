@@ -76,7 +76,9 @@ impl Assessor<'_, '_> {
                 }
                 continue;
             };
-            let is_bounded = find_maxmemory(self.history.find_old(component), &key.container).is_some();
+            // The ConfigMap may have lost its maxmemory just before this update.
+            let is_bounded = find_maxmemory(self.history.find_old(component), &key.container).is_some()
+                || self.read_last_bound(&key.container).is_some_and(|last| last.maxmemory.is_some());
             let present = stored_request.filter(|_| revision.keeps_bound && is_bounded);
             cap_request_at_rollback(assessment, request, present, revision.mark.entries.get(&key));
         }

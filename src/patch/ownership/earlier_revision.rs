@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::mark::{Key, Mark, parse_mark_entry};
 use super::marked::MarkedObject;
 use super::owned::has_marked_value;
-use super::rollout::{ObjectStates, Rollout, roll_out};
+use super::rollout::{MEMORY_LIMIT_PATH, ObjectStates, Rollout, roll_out};
 use super::template_digests::TemplateDigests;
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -73,6 +73,11 @@ impl EarlierRevision {
         }
         let marked = stored.all_mark_entries();
         let new_digests = digest_without_marked_values(new, marked);
+        // The owner may have written the very limit that Plimsoll had kept, which no update then showed.
+        let mut without_limits = marked.clone();
+        without_limits.entries.retain(|key, _| key.path != MEMORY_LIMIT_PATH);
+        let with_own_limit = (without_limits.entries.len() < marked.entries.len())
+            .then(|| digest_without_marked_values(new, &without_limits).template);
         let running_pod_digest = TemplateDigests::from_marked_object(stored).pod_spec;
         let mut with_same_pod_spec = None;
         for revision in revisions {
@@ -83,7 +88,9 @@ impl EarlierRevision {
                 digest_without_marked_values(new, &mark)
             });
             let digests = undo_digests.as_ref().unwrap_or(&new_digests);
-            if digests.template == revision.template_digest {
+            if digests.template == revision.template_digest
+                || with_own_limit.as_ref() == Some(&revision.template_digest)
+            {
                 return Some(revision);
             }
             if with_same_pod_spec.is_none()

@@ -9,7 +9,7 @@ use super::manifests::list;
 use super::webhook::{Webhook, recommended, root};
 use crate::support::control_plane::{PATIENCE, Ran, run, shared_with_helm, wait_until};
 use crate::support::left_out::is_test_all;
-use crate::support::lives::{Counts, NAME, Site, Tool, live};
+use crate::support::lives::{Counts, NAME, Site, Tool, live, return_to_first_manifest};
 use crate::support::random::Random;
 use crate::support::releases::documents;
 use crate::support::statefulset::{in_namespace, statefulset};
@@ -202,4 +202,12 @@ fn helm_3_may_write_the_request_that_came_back_with_a_limit() {
     assert_eq!(site.restart(), Ok(()));
     let template = site.template();
     assert_eq!((site.deploy(&written, Tool::Helm3, false), site.template()), (Ok(()), template));
+}
+
+#[test]
+fn first_manifest_is_admitted_after_the_owner_has_taken_over_the_limit() {
+    let Some(webhook) = recommended("first_manifest_is_admitted_after_the_owner_has_taken_over_the_limit") else {
+        return;
+    };
+    return_to_first_manifest(&mut RealSite::new(webhook, "first-manifest"));
 }

@@ -193,6 +193,31 @@ pub(crate) fn live(site: &mut dyn Site, random: &mut Random, counts: &mut Counts
     }
 }
 
+/// A server from before the webhook gets its owner's values, loses and regains its limit, and then gets its first manifest.
+pub(crate) fn return_to_first_manifest(site: &mut dyn Site) {
+    let first = Manifest {
+        is_deployment: true,
+        has_claim: true,
+        place: Place::Script,
+        has_checksum: false,
+        limit: Some(1024),
+        request: Some(128),
+        maxmemory: None,
+        patch_release: 0,
+    };
+    assert_eq!(site.deploy(&first.build(), Tool::ServerSide, false), Ok(()));
+    site.settle(false);
+    site.enforce();
+    let written = Manifest { request: Some(1024), maxmemory: Some(150), ..first };
+    for manifest in [written, Manifest { limit: None, ..written }, written, first] {
+        for is_forced in [true, false] {
+            assert_eq!(site.deploy(&manifest.build(), Tool::ServerSide, is_forced), Ok(()), "{manifest:?}");
+        }
+        site.settle(false);
+        assert_eq!(read_maxmemory(&site.replace_pod(), &site.configuration()).map(|mib| mib >= 150), Some(true));
+    }
+}
+
 impl Life<'_> {
     fn take(&mut self, step: Step, random: &mut Random) {
         self.story = format!("{}\n{step:?}", self.story);
@@ -215,7 +240,8 @@ impl Life<'_> {
             let has_owners_request = !self.is_in_sync && refusal.contains(r#"requests: Invalid value: "4Gi""#);
             assert!(refusal.contains("Plimsoll refused") || has_owners_request, "{}: {refusal}", self.story);
             // Each of these servers has a place for the value that is gone.
-            assert!(!(self.is_bounded && refusal.contains("-missing: ")), "{}: {refusal}", self.story);
+            let mut reasons = refusal.lines().filter(|line| !line.starts_with("Warning: "));
+            assert!(!(self.is_bounded && reasons.any(|line| line.contains("-missing: "))), "{}: {refusal}", self.story);
             self.story.push_str(" (refused)");
             self.counts.refusals += 1;
             self.is_in_sync = false;
