@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::access::{RedisLogin, RedisPassword};
 use super::refusal::QueryError;
-use super::secrets::{SecretKey, is_named_like_password};
+use super::secrets::{SecretKey, UserName, is_named_like_password};
 use crate::cluster::{ClusterReader, ReadError};
 use crate::redis::{list_logins_of_lines, parse_login_lines_of_file};
 
@@ -69,6 +69,13 @@ impl<'a> SecretReader<'a> {
         self.read_secret(&key.secret).await.get(&key.key).cloned()
     }
 
+    async fn read_user(&mut self, password: &SecretKey) -> Option<String> {
+        match password.user.as_ref()? {
+            UserName::Written(name) => Some(name.clone()),
+            UserName::InSecret(key) => Some(String::from_utf8(self.read_value(key).await?).ok()?.trim().to_owned()),
+        }
+    }
+
     pub(super) async fn read_logins(
         &mut self,
         keys: &[SecretKey],
@@ -76,13 +83,14 @@ impl<'a> SecretReader<'a> {
     ) -> Result<LoginsFromSecret, QueryError> {
         let (mut found, mut passwords) = (LoginsFromSecret::default(), BTreeSet::new());
         for key in keys {
+            let user = self.read_user(key).await;
             for login in list_logins(self.read_secret(&key.secret).await, key) {
                 found.is_own |= key.is_own;
                 let password = login.password.as_ref().map(|password| password.as_bytes().trim_ascii().to_vec());
                 if passwords.len() < MAX_PASSWORDS || passwords.contains(&password) {
                     passwords.insert(password);
-                    if login.user.is_none() && key.user.is_some() {
-                        found.add(RedisLogin { user: key.user.clone(), ..login.clone() });
+                    if login.user.is_none() && user.is_some() {
+                        found.add(RedisLogin { user: user.clone(), ..login.clone() });
                     }
                     found.add(login);
                 }

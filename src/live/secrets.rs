@@ -38,11 +38,17 @@ pub(super) struct SecretKey {
     pub(super) key: String,
     /// True if the Pod mounts the key as a file. Start scripts drop the last line break of a file.
     pub(super) is_file: bool,
-    /// The ACL user from the environment of the container that references this key.
-    pub(super) user: Option<String>,
+    /// The ACL user that the container which references this key names.
+    pub(super) user: Option<UserName>,
     /// True if an environment variable of the server's own container references this Secret key. False means that the
     /// key is only a guess.
     pub(super) is_own: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum UserName {
+    Written(String),
+    InSecret(Box<SecretKey>),
 }
 
 /// The ACL user and the password source that are available to a command inside a server's container.
@@ -66,7 +72,11 @@ impl ContainerLogin {
                 (None, Some(file)) => PasswordSource::File(text_at(file, "/value").to_owned()),
                 (None, None) => continue,
             };
-            return Self { user: find_acl_user_in_env_unless_requirepass_is_used(container), password: Some(password) };
+            let user = match find_acl_user_in_env_unless_requirepass_is_used(container) {
+                Some(UserName::Written(name)) => Some(name),
+                _ => None,
+            };
+            return Self { user, password: Some(password) };
         }
         Self::default()
     }
@@ -81,10 +91,41 @@ fn list_candidate_password_variables(container: &Value, is_sentinel: bool) -> Ve
     variables
 }
 
-fn find_acl_user_in_env_unless_requirepass_is_used(container: &Value) -> Option<String> {
-    let user = text_at(USER_VARIABLES.iter().find_map(|name| find_env_entry(container, name))?, "/value");
+fn find_acl_user_in_env_unless_requirepass_is_used(container: &Value) -> Option<UserName> {
+    let user =
+        find_user_in_variable(container, USER_VARIABLES.iter().find(|name| find_env_entry(container, name).is_some())?);
     // A password that follows `requirepass` belongs to the user `default`, so no other user is returned for it.
-    (!user.is_empty() && list_variables_used_as_requirepass_value(container).is_empty()).then(|| user.to_owned())
+    user.filter(|_| list_variables_used_as_requirepass_value(container).is_empty())
+}
+
+fn find_user_in_variable(container: &Value, variable: &str) -> Option<UserName> {
+    match text_at(find_env_entry(container, variable)?, "/value") {
+        "" => find_secret_key_of_variable(container, variable).map(|key| UserName::InSecret(Box::new(key))),
+        name => Some(UserName::Written(name.to_owned())),
+    }
+}
+
+/// Lists the passwords in rules such as `--user $(NAME) on >$(PASSWORD)`, each with its user.
+fn list_keys_of_user_rules(container: &Value) -> Vec<SecretKey> {
+    let line = join_command_and_variables(container);
+    let words: Vec<&str> = line.split_whitespace().map(|word| word.trim_matches(['"', '\'', '\\'])).collect();
+    let find_key = |variable: &str| {
+        let mut possible = list_env_from_secret_keys_that_may_set_variable(container, variable).into_iter();
+        find_secret_key_of_variable(container, variable).or_else(|| possible.next())
+    };
+    let mut keys = Vec::new();
+    for rule in words.split(|word| ["--user", "user"].contains(word)).skip(1) {
+        let Some((name, rest)) = rule.split_first() else { continue };
+        let user = match parse_variable(name) {
+            Some(variable) => find_user_in_variable(container, &variable)
+                .or_else(|| Some(UserName::InSecret(Box::new(find_key(&variable)?)))),
+            None => Some(UserName::Written((*name).to_owned())),
+        };
+        let password =
+            rest.iter().find_map(|word| parse_variable(word.strip_prefix('>')?.trim_start_matches(['"', '\''])));
+        keys.extend(password.and_then(|variable| find_key(&variable)).map(|key| SecretKey { user, ..key }));
+    }
+    keys
 }
 
 /// Lists the Secret keys that may contain the password of a container's server, the likeliest first.
@@ -101,6 +142,11 @@ pub(super) fn list_candidate_password_secret_keys(
     // The valkey-helm chart's password files come first, since the chart's exporter may log in as another user.
     for path in CHART_FILES {
         keys.extend(containers.iter().find_map(|container| find_secret_key_mounted_at(pod, container, path)));
+    }
+    // A server's own rules say which password belongs to which user. `requirepass` names one with all rights.
+    let own = containers.first().filter(|container| text_at(container, "/name") == container_name);
+    if let Some(container) = own.filter(|container| list_variables_used_as_requirepass_value(container).is_empty()) {
+        keys.extend(list_keys_of_user_rules(container));
     }
     for container in &containers {
         let first = keys.len();
@@ -189,15 +235,21 @@ fn list_secret_sources<'a>(pod: &'a Value, mount: &Value) -> impl Iterator<Item 
 /// Lists the environment variables that are the value of `requirepass`, as in `--requirepass $PW`, in a container's
 /// command, args or `env` values.
 fn list_variables_used_as_requirepass_value(container: &Value) -> Vec<String> {
+    let line = join_command_and_variables(container);
+    let values = line.split("requirepass").skip(1);
+    values.filter_map(|rest| parse_variable(rest.trim_start_matches([' ', '\\', '\n', '"', '\'']))).collect()
+}
+
+fn join_command_and_variables(container: &Value) -> String {
     let mut line = [strings_at(container, "/command"), strings_at(container, "/args")].concat();
     line.extend(array_at(container, "/env").iter().map(|entry| text_at(entry, "/value").to_owned()));
-    let mut variables = Vec::new();
-    for rest in line.join(" ").split("requirepass").skip(1) {
-        let Some(name) = rest.trim_start_matches([' ', '\\', '\n', '"', '\'']).strip_prefix('$') else { continue };
-        let letters = name.trim_start_matches(['$', '(', '{']).chars();
-        variables.push(letters.take_while(|letter| letter.is_ascii_alphanumeric() || *letter == '_').collect());
-    }
-    variables
+    line.join(" ")
+}
+
+/// Returns the name of the variable with which `text` begins, as in `$(NAME)`, `${NAME}` or `$NAME`.
+fn parse_variable(text: &str) -> Option<String> {
+    let letters = text.strip_prefix('$')?.trim_start_matches(['$', '(', '{']).chars();
+    Some(letters.take_while(|letter| letter.is_ascii_alphanumeric() || *letter == '_').collect())
 }
 
 /// Lists the files that may contain a server's password: the paths in `requirepass $(cat PATH)`, and then names such as
@@ -302,6 +354,23 @@ mod tests {
         for args in ["[--requirepass, $(PW)]", r#"[sh, -c, 'redis-server --requirepass "${PW}" --save ""']"#] {
             let spec = format!("{{containers: [{{name: redis, args: {args}, env: [{env}]}}]}}");
             assert_eq!(list_key_names(&spec, false), ["s/own", "s/usual", "s/db"], "{args}");
+        }
+    }
+
+    #[test]
+    fn follows_a_users_name_into_the_secret() {
+        let env = [secret_env_yaml("NAME", "user"), secret_env_yaml("WORD", "word")].join(", ");
+        let in_secret =
+            UserName::InSecret(Box::new(SecretKey { secret: "s".into(), key: "user".into(), ..SecretKey::default() }));
+        for (args, user) in [
+            (r#"[--user, default, "off", --user, $(NAME), "on", ">$(WORD)", "~*"]"#, &in_secret),
+            (r#"[sh, -c, 'redis-server --user "${NAME}" on ">${WORD}" "~*"']"#, &in_secret),
+            (r#"[--user, shop, "on", ">$(WORD)"]"#, &UserName::Written("shop".to_owned())),
+        ] {
+            let spec = format!("{{spec: {{containers: [{{name: redis, args: {args}, env: [{env}]}}]}}}}");
+            let first =
+                list_candidate_password_secret_keys(&serde_saphyr::from_str(&spec).unwrap(), "redis", false).remove(0);
+            assert_eq!((first.key.as_str(), first.user.as_ref()), ("word", Some(user)), "{args}");
         }
     }
 

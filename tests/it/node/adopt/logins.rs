@@ -42,6 +42,7 @@ fn list_cases() -> Vec<Case> {
         let set = with_variable(statefulset(name).command(command), name);
         case(set, json!({"password": "hush\n"}), ["default", password])
     };
+    let from_secret = |name: &str, key: &str| json!({"name": name, "valueFrom": {"secretKeyRef": {"name": "named-user", "key": key}}});
     let weak_own = format!("user default on >hush-app ~* +@all -@dangerous\n{ADMIN}\n");
     vec![
         users("users", format!("{PROBE_USER}\n{ADMIN}\n"), "hush"),
@@ -59,6 +60,13 @@ fn list_cases() -> Vec<Case> {
         config("upper-case", "REQUIREPASS hush\n", "hush"),
         config("escape", r#"requirepass "hush\x41\"""#, "hushA\""),
         config("apostrophe", r#"requirepass "hush'""#, "hush'"),
+        case(
+            statefulset("named-user")
+                .args(&["--user", "default", "off", "--user", "$(NAME)", "on", ">$(WORD)", "+@all"])
+                .container("env", json!([from_secret("NAME", "user"), from_secret("WORD", "password")])),
+            json!({"user": "shop", "password": "hush"}),
+            ["shop", "hush"],
+        ),
         arguments("space", &["--requirepass", "hush hush"], ["default", "hush hush"]),
         arguments("user", &["--user", "default", "off", "--user", "admin", "on", ">hush", "+@all"], ["admin", "hush"]),
     ]
