@@ -102,8 +102,7 @@ impl MemoryUsageCheck {
     /// Creates the check. `workload` and `server` must be the deployed versions, before the edit.
     pub(super) fn new(ceiling: MemoryCeiling, workload: &ManifestWorkload, server: &Container) -> Self {
         let is_cluster = workload.workload.topology == Topology::Cluster;
-        // A chart that no release installs is rendered under its own name in `default`, so its objects' names are guesses.
-        let is_name_guessed = workload.is_rendered() && workload.workload.object.namespace == "default";
+        let is_name_guessed = workload.is_name_guessed();
         let arguments = format_exec_arguments(workload, server, is_name_guessed);
         Self { ceiling, arguments, is_name_guessed, is_cluster }
     }

@@ -219,6 +219,10 @@ impl<'a> ManifestWorkload<'a> {
         }
     }
 
+    pub(crate) fn is_name_guessed(&self) -> bool {
+        self.manifest_set().facts.guesses_name_of(&self.workload.object)
+    }
+
     /// Returns true if the workload comes from a rendered chart or overlay.
     pub(crate) fn is_rendered(&self) -> bool {
         self.inventory.manifest_set().origin().is_some()

@@ -12,11 +12,21 @@ pub(crate) struct RenderingFacts {
     pub(crate) values: Option<UserReleaseValues>,
     /// The Helm release name, if the user gave none and the chart's name was used instead; otherwise `None`.
     pub(crate) guessed_name: Option<String>,
+    pub(crate) is_helm_release: bool,
     /// The Secret keys that get new random values whenever Argo CD renders the chart.
     pub(crate) random_keys: Vec<RandomSecretKey>,
     pub(crate) undefined_variables: Vec<UndefinedVariable>,
     /// True if Flux may substitute a `${NAME}` from a Secret, or from a source that is not available.
     pub(crate) has_hidden_variables: bool,
+}
+
+impl RenderingFacts {
+    /// Returns true if the deployed object may have another name or namespace. A chart that no release installs is
+    /// rendered under its own name, and a release without a namespace in `default`.
+    pub(crate) fn guesses_name_of(&self, object: &ObjectRef) -> bool {
+        (self.is_helm_release && object.namespace == "default")
+            || self.guessed_name.as_ref().is_some_and(|name| object.name.contains(name))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

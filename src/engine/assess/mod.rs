@@ -160,10 +160,7 @@ impl<'p> Assessor<'p, '_> {
         let AssessedComponent { resource, component: component_model, context, .. } = assessed;
         let updated = (component_model.component().is_none() && find_managing_owner_kind(resource).is_none())
             .then_some(&component_model.model.object);
-        // A chart that no release installs is rendered under its own name in the namespace `default`, so object names
-        // are only guesses.
-        let is_name_guessed = component_model.model.object.namespace == "default"
-            && self.rendering.is_some_and(|facts| facts.values.is_some());
+        let is_name_guessed = self.rendering.is_some_and(|facts| facts.guesses_name_of(&component_model.model.object));
         for assessment in assessments.iter_mut() {
             assessment.finding.add_precautions_to_suggestions(context, updated, is_name_guessed);
         }

@@ -80,8 +80,7 @@ impl Precaution {
     /// guessed name may belong to another server.
     pub(in crate::rules) fn replace_object_names_with_placeholders(&mut self) {
         if let Self::Delete(object, _) | Self::DropRollingUpdate(object) = self {
-            "NAMESPACE".clone_into(&mut object.namespace);
-            "NAME".clone_into(&mut object.name);
+            *object = name_for_deletion(object, true);
         }
     }
 
@@ -114,7 +113,14 @@ impl Precaution {
     }
 }
 
+/// Returns the object with placeholders for what no file says. Without a namespace, kubectl would take its context's.
+pub(in crate::rules) fn name_for_deletion(object: &ObjectRef, is_name_guessed: bool) -> ObjectRef {
+    let namespace = if is_name_guessed || object.namespace.is_empty() { "NAMESPACE" } else { &object.namespace };
+    ObjectRef::new(&object.api_version, &object.kind, namespace, if is_name_guessed { "NAME" } else { &object.name })
+}
+
 fn format_delete_instruction(object: &ObjectRef, cascade: Cascade, is_brief: bool) -> String {
+    let object = &name_for_deletion(object, false);
     let run = |options| format_kubectl_instruction(&format!("delete {}", object.kind.to_lowercase()), object, options);
     match (object.kind.as_str(), cascade) {
         ("Service", _) if is_brief => run(""),

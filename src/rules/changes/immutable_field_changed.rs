@@ -6,6 +6,7 @@ use crate::kubernetes::{
     CLAIM_SIZE, FieldConflict, ObjectRef, Place, Pointer, RefusalCause, RefusedChange, array_at, quote_for_shell,
     text_at,
 };
+use crate::rules::advice::precaution::name_for_deletion;
 use crate::rules::define::info::{Doors, FixSafety};
 use crate::rules::define::profile::{Profiles, WARN};
 use crate::rules::define::registry::rule;
@@ -131,7 +132,9 @@ fn report_refused_change(scene: &Scene, old: &Value, new: &Value, change: &Refus
     };
     let message = format!("the API server refuses to {verb} {field} of {} {}{reason}", object.kind, object.name);
     let subject = format!("{}/{}/{field}", object.kind, object.name);
-    let fix = Fix::display(&format_advice_for_refused_change(&object, old, new, change));
+    let is_name_guessed = scene.rendering_facts().is_some_and(|facts| facts.guesses_name_of(&object));
+    let fix =
+        Fix::display(&format_advice_for_refused_change(&name_for_deletion(&object, is_name_guessed), old, new, change));
     ImmutableFieldChanged::finding(scene.workload(), &subject, place, message).with_severity(severity).with_fix(fix)
 }
 
@@ -171,8 +174,7 @@ fn format_advice_for_refused_statefulset_change(
     new: &Value,
     change: &RefusedChange,
 ) -> String {
-    let namespace =
-        if object.namespace.is_empty() { String::new() } else { format!(" -n {}", quote_for_shell(&object.namespace)) };
+    let namespace = format!(" -n {}", quote_for_shell(&object.namespace));
     let orphan_advice = format!(
         "run `kubectl delete statefulset {}{namespace} --cascade=orphan`, which keeps its Pods and claims",
         quote_for_shell(&object.name)
