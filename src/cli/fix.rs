@@ -19,7 +19,7 @@ use super::passwords::find_passwords;
 use super::progress::{self, ProgressGuard};
 use crate::fix::{
     FixCommandLine, FixRunOutcome, FixSelection, SummaryTense, find_servers_awaiting_memory_limit, fix_manifests,
-    fix_project, write_redacted_diff, write_summary,
+    fix_project, has_server_to_bound, refuse_commands_that_write_nothing, write_redacted_diff, write_summary,
 };
 use crate::kubernetes::quote_for_shell;
 use crate::manifests::{
@@ -89,6 +89,8 @@ struct ComputedFixes {
     outcome: FixRunOutcome,
     /// True if an input that may contain Redis could not be read or rendered.
     has_unread: bool,
+    /// True if the run was told to bound a server, and writes nothing.
+    has_missed_server: bool,
     /// The passwords that a diff must hide.
     passwords: Passwords,
 }
@@ -132,7 +134,7 @@ impl FixCommand {
         input.exclude_file_from_manifests(settings.file.baseline.as_ref());
         let run_settings = settings.run_settings_with_their_sources(&policies);
         let stdin = read_stdin_if_requested(&input)?;
-        let ComputedFixes { mut outcome, has_unread, passwords } = if let Some(bytes) = &stdin {
+        let ComputedFixes { mut outcome, has_unread, has_missed_server, passwords } = if let Some(bytes) = &stdin {
             if !self.diff && !self.arguments.names_current_ruleset() {
                 return Err(CliError::Usage(explain_ruleset_of_stream()));
             }
@@ -140,10 +142,10 @@ impl FixCommand {
         } else {
             self.compute_file_fixes(&input, &settings, policies, &FixSelection { edits_files: true, ..selection })?
         };
-        outcome.next_runs.add_withheld_findings(&outcome.unfixed);
         let command = self.describe_command(&input);
         self.output_fixes_and_summary(&mut outcome, &command, stdin.as_deref(), &run_settings, &passwords)?;
-        let has_failed = has_unread || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
+        let has_failed =
+            has_unread || has_missed_server || !outcome.refused.is_empty() || (self.diff && !outcome.files.is_empty());
         Ok(ExitCode::from(u8::from(has_failed)))
     }
 
@@ -184,9 +186,14 @@ impl FixCommand {
         progress::start_stage("Finding fixes");
         let passwords =
             if self.diff { find_passwords(project.manifest_sets(), &policies) } else { Passwords::default() };
+        let names_task = self.memory.is_some() || !self.workload.is_empty() || !self.rule.is_empty();
+        let must_bound =
+            names_task && project.manifest_sets().any(|set| has_server_to_bound(set, &policies, selection));
         let mut outcome = fix_project(&mut project, &editable, &policies, selection);
         outcome.ambiguous = ambiguous;
-        Ok(ComputedFixes { outcome, has_unread, passwords })
+        outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+        refuse_commands_that_write_nothing(&mut outcome, &mut project, &editable, (&policies, selection));
+        Ok(ComputedFixes { has_missed_server: must_bound && outcome.files.is_empty(), outcome, has_unread, passwords })
     }
 
     fn wanted_servers(&self) -> WantedServers<'_> {
@@ -335,7 +342,9 @@ fn fix_stdin_manifests(
     let passwords = if is_diff { find_passwords([&set], &policies) } else { Passwords::default() };
     let mut outcome = fix_manifests(&mut set, &policies, selection, bytes);
     outcome.waiting = waiting;
-    Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0, passwords })
+    outcome.next_runs.add_withheld_findings(&outcome.unfixed);
+    // A failure would stop each deploy that pipes its manifests through this command.
+    Ok(ComputedFixes { outcome, has_unread: set.unread_redis_count > 0, has_missed_server: false, passwords })
 }
 
 /// Resolves a rule id or alias to the current id. Fails for a rule without an automatic fix, except under

@@ -86,8 +86,8 @@ enum Command {
     Check(Box<check::CheckArgs>),
     /// Apply the safe fixes to your files, or as a Helm post-renderer.
     ///
-    /// Comments and layout are kept. The exit code is 1 if a file was refused or could not be read or, with `--diff`, if anything would change; 2 for
-    /// wrong arguments or policies, or a missing path; else 0, also if findings are left.
+    /// Comments and layout are kept. The exit code is 1 if a file was refused or could not be read, if `--workload`, `--memory` or `--rule`
+    /// was to bound a server and nothing is written or, with `--diff`, if anything would change; 2 for wrong arguments or policies, or a missing path; else 0, also if findings are left.
     Fix(Box<fix::FixCommand>),
     /// Audit the Redis that runs in a cluster, read only.
     ///

@@ -38,6 +38,7 @@ mod hashes;
 mod held;
 mod helm;
 mod helm_charts;
+mod helm_rehearsal;
 mod hold;
 #[cfg(test)]
 #[path = "../../tests/advice/mod.rs"]
@@ -68,6 +69,7 @@ mod words;
 
 pub(crate) use self::diff::write_redacted_diff;
 pub(crate) use self::held::FixCommandLine;
+pub(crate) use self::helm_rehearsal::refuse_commands_that_write_nothing;
 pub(crate) use self::hold::list_withheld_fixes;
 pub(crate) use self::owned_values::{OwnedValuesForHelm, convert_owned_values_to_helm_values};
 pub(crate) use self::project::fix_project;
@@ -76,4 +78,4 @@ pub(crate) use self::sealed::has_generated_header;
 pub(crate) use self::selection::{FixSelection, format_workload_argument};
 pub(crate) use self::server::{Ambiguity, AmbiguousServers, DeployedServer};
 pub(crate) use self::summary::{SummaryTense, write_summary};
-pub(crate) use self::waiting::find_servers_awaiting_memory_limit;
+pub(crate) use self::waiting::{find_servers_awaiting_memory_limit, has_server_to_bound};

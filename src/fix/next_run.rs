@@ -26,11 +26,11 @@ pub(super) type FileCheck<'a> = &'a dyn Fn(&ManifestSet, &PlannedFixes) -> Vec<D
 /// A later `plimsoll fix` command that writes the withheld changes of one workload.
 #[derive(Default)]
 pub(crate) struct FollowUpRun {
-    rules: BTreeSet<String>,
+    pub(super) rules: BTreeSet<String>,
     /// True if the command needs `--new`; false if it needs only `--memory` or an earlier deployment.
     needs_new_flag: bool,
     /// True if the command writes advice, and so needs `--suggested`.
-    writes_advice: bool,
+    pub(super) writes_advice: bool,
     /// The size that the command passes to `--memory`.
     pub(super) memory: Option<u64>,
     /// The dangers of deploying the run's changes.

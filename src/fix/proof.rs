@@ -395,6 +395,16 @@ impl RenderingVerifier {
         if old != intended && at.as_str().contains("Probe/") && new.is_some_and(|new| !new.is_array()) {
             return true;
         }
+        // A variable that is added for the directives may have only some of them.
+        let [variables, meant] = [new, intended].map(|list| list?.as_array()?.split_last());
+        if let (Some((added, kept)), Some((meant, others))) = (variables, meant)
+            && at.as_str().ends_with("/env")
+            && kept == others
+            && added["name"] == meant["name"]
+            && old.and_then(Value::as_array).map_or(0, Vec::len) == kept.len()
+        {
+            return self.differs_only_in_fix_directives(None, added.get("value"));
+        }
         self.differs_only_in_fix_directives(old, new)
     }
 

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::selection::FixSelection;
+use crate::engine::Judged;
 use crate::kubernetes::ObjectRef;
 use crate::manifests::{ManifestSet, ManifestWorkload};
 use crate::patch::stages::{is_missing_limit, stage_of_finding};
 use crate::policy::Policies;
-use crate::rules::{self, Applicability, Finding, Fix, GivenMemory, Stage};
+use crate::rules::{self, Applicability, Finding, Fix, GivenMemory, Stage, rule_adds_maxmemory};
 
 /// An arbitrary memory limit (1 GiB), used to test whether giving `--memory` would be enough to fix a server.
 const TRIAL_LIMIT_BYTES: u64 = 1 << 30;
@@ -93,4 +94,18 @@ fn list_memory_findings_needing_manual_fix(workload: &ManifestWorkload, policies
         }
     }
     manual
+}
+
+/// Returns true if a selected server lacks a limit or a maxmemory, or the size that `--memory` names for it.
+pub(crate) fn has_server_to_bound(set: &ManifestSet, policies: &Policies, selection: &FixSelection) -> bool {
+    let workloads = set.redis_workloads_with_image_aliases(Some(policies));
+    workloads.iter().filter(|workload| selection.includes_workload(workload)).any(|workload| {
+        let mut limits = workload.workload.servers().map(|server| server.memory.limit_bytes());
+        let mut findings = workload.judge(policies).into_iter().filter(|judged| judged.suppressed_by.is_none());
+        (selection.resizes && limits.any(|limit| limit < selection.memory))
+            || findings.any(|Judged { finding, .. }| {
+                selection.includes_rule_of(&finding)
+                    && (is_missing_limit(&finding) || rule_adds_maxmemory(&finding.rule))
+            })
+    })
 }

@@ -20,6 +20,8 @@ pub(super) enum QuantitySource {
     Literal,
     /// This template expression evaluates to the quantity, whatever the values are.
     Expression(String),
+    /// The template has no such field, so no values can set it.
+    Absent,
     /// The values may change the quantity, but the template can't be traced.
     Unknown,
 }
@@ -78,6 +80,7 @@ fn trace_quantity_in_map_or_list(
         outline.find_map_entries_with_key(lines, key).as_slice(),
         outline.list_actions_printing_map_entries(lines).as_slice(),
     ) {
+        ([], []) if keys.len() <= MEMORY_PATH_LENGTH => Some(QuantitySource::Absent),
         ([], [output]) => {
             Some(trace_quantity_in_template_action(outline, output, keys).unwrap_or(QuantitySource::Unknown))
         }
@@ -120,8 +123,10 @@ fn trace_quantity_in_inline_value(
             return Some(trace_quantity_in_template_action(outline, text, keys).unwrap_or(QuantitySource::Unknown));
         }
         let Some((key, rest)) = keys.split_first() else { return Some(QuantitySource::Literal) };
-        node = Pointer::root().key(key).find(node)?;
-        keys = rest;
+        let Some(inner) = Pointer::root().key(key).find(node) else {
+            return (keys.len() <= MEMORY_PATH_LENGTH).then_some(QuantitySource::Absent);
+        };
+        (node, keys) = (inner, rest);
     }
 }
 

@@ -110,9 +110,15 @@ impl<'a> ChartEdit<'a> {
             {
                 Some(self.make_attempt_with_file_text(file, text_with_literal))
             }
-            ChartEditRisk::FirstLimit if selection.memory.is_some() || selection.allows_unsafe => self
-                .try_setting_request_to_limit_expression(file, text_with_literal)
-                .or_else(|| self.try_adding_limit_as_chart_value(file, text_with_literal)),
+            // Without a request in the template, no release can have one above the limit.
+            ChartEditRisk::FirstLimit
+                if selection.memory.is_some()
+                    || selection.allows_unsafe
+                    || self.trace_memory_source("requests") == QuantitySource::Absent =>
+            {
+                self.try_setting_request_to_limit_expression(file, text_with_literal)
+                    .or_else(|| self.try_adding_limit_as_chart_value(file, text_with_literal))
+            }
             ChartEditRisk::Request if selection.allows_unsafe => self
                 .try_setting_request_to_limit_expression(file, text_with_literal)
                 .or_else(|| Some(self.make_attempt_with_file_text(file, text_with_literal))),

@@ -18,6 +18,7 @@ use super::unwritable::UnwritableReason;
 use super::value_edits::convert_edit_to_assignment;
 use super::values::{LayeredValues, format_dotted_key};
 use crate::fix::danger::Danger;
+use crate::fix::file::EditedFile;
 use crate::fix::finding_id::FindingId;
 use crate::fix::left::UnfixedFinding;
 use crate::fix::plan::AppliedFileFix;
@@ -33,10 +34,12 @@ use crate::rules::Edit;
 use crate::workload::HelmValueEdit;
 
 /// Computes the edited values files and templates, without writing to disk, and replaces the affected renderings in
-/// `project`. `editable_paths` contains the canonical paths of the files that may be edited.
+/// `project`. `editable_paths` contains the canonical paths of the files that may be edited, and `edited` has the
+/// edits that the renderings already show.
 pub(crate) fn fix_releases(
     project: &mut Project,
     editable_paths: &BTreeSet<PathBuf>,
+    edited: &[EditedFile],
     policies: &Policies,
     selection: &FixSelection,
 ) -> FixRunOutcome {
@@ -54,6 +57,10 @@ pub(crate) fn fix_releases(
     }
     project.releases.add_hypothetical_releases_of_local_charts();
     let files = SourceFileCache::new(editable_paths);
+    for EditedFile { name, new_text, .. } in edited {
+        let drafts = files.read_cached(name).and_then(|file| progress.drafts.with_file_text(&file, new_text).ok());
+        progress.drafts = drafts.unwrap_or(progress.drafts);
+    }
     let prover = EditVerifier::new(&project.releases, &files, policies, selection);
     let (mut made, searches) =
         search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());

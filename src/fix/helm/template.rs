@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::document::{apply_assignments_to_yaml, parse_single_yaml_document};
 use super::masked::{has_only_template_actions, list_action_indices};
 use super::outline::{LineKind, TemplateEntry, TemplateOutline, format_values_reference};
 use super::tree::{FieldChange, WordDiff, append_keys_to_pointer, find_non_null_value, set_value_creating_parents};
-use crate::kubernetes::Pointer;
+use crate::kubernetes::{Pointer, array_at, strings_at};
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::yaml::format_as_block_yaml;
 
@@ -81,6 +81,11 @@ impl TemplateTracer<'_> {
             return;
         }
         let entries = self.outline.find_map_entries_with_key(lines, key);
+        if let (Some(container), [args], true) = (parent, entries.as_slice(), keys == ["args"])
+            && !self.outline.has_no_block_opened_between(container.lines.start, args.lines.start)
+        {
+            self.propose_edit_beside_conditional_args(container, lines, rendered, args);
+        }
         for entry in &entries {
             self.trace_path_in_entry(entry, &rendered[key], rest);
         }
@@ -90,6 +95,33 @@ impl TemplateTracer<'_> {
             self.add_targets_for_actions_in_lines(lines, keys);
             self.propose_adding_missing_key(parent, lines, keys);
         }
+    }
+
+    /// Proposes a place for options where only some values render `args`. The command reaches every release, but takes an
+    /// option only after another, since `args` may begin with the path of a configuration file.
+    fn propose_edit_beside_conditional_args(
+        &mut self,
+        container: &TemplateEntry,
+        lines: &Range<usize>,
+        rendered: &Value,
+        args: &TemplateEntry,
+    ) -> Option<()> {
+        let added = self.change.appended_list_items().or(self.change.new.as_array().map(Vec::as_slice))?;
+        let words = strings_at(rendered, "/command");
+        if words.first().is_some_and(|program| program.ends_with("-server"))
+            && words.iter().any(|word| word.starts_with("--"))
+        {
+            let new = Value::from([array_at(rendered, "/command"), added].concat());
+            let change =
+                FieldChange { at: self.change.at.parent()?.key("command"), old: rendered.get("command"), new: &new };
+            let mut tracer = TemplateTracer { change: &change, targets: Vec::new(), ..*self };
+            tracer.trace_path_in_map_or_list(Some(container), lines, rendered, &["command".to_owned()]);
+            self.targets.extend(tracer.targets.into_iter().filter(|target| matches!(target, EditTarget::Literal(_))));
+        } else if self.change.old.is_none() {
+            let entry = format_as_block_yaml(&json!({"args": added}), self.detect_list_indentation());
+            self.propose_inserting_text(args.lines.end, args.column, &format!("{{{{- else }}}}\n{entry}"));
+        }
+        Some(())
     }
 
     fn has_actions_on_own_lines(&self, lines: &Range<usize>) -> bool {

@@ -1,4 +1,4 @@
-//! The law of printed commands: each `plimsoll` command in the output of `check` and `fix` runs as it stands, and does what the
+//! The law of printed commands: each `plimsoll` command in the output of `check`, `fix` and the audit runs as it stands, and does what the
 //! output has promised.
 
 use std::collections::BTreeSet;
@@ -8,9 +8,10 @@ use std::sync::Mutex;
 use std::thread;
 
 use regex::Regex;
+use serde_json::{Value, json};
 
 use super::deployed::read;
-use crate::support::command::{Answer, root};
+use crate::support::command::{Answer, corpus, root};
 use crate::support::fixtures::list_manifests;
 use crate::support::repository::{Repository, answer};
 use crate::support::settings::LAW_SETTINGS;
@@ -23,6 +24,8 @@ struct Tally {
     /// The commands that edit no file, and so run only once.
     reading: BTreeSet<String>,
     kept_promises: usize,
+    /// The number of `fix` commands that the audit has printed.
+    planned: usize,
     faults: Vec<String>,
 }
 
@@ -108,9 +111,69 @@ fn try_reading(repository: &Repository, command: &str) -> Option<String> {
     (ran.code == USAGE_ERROR).then(|| format!("it is a usage error: {}", ran.err))
 }
 
+/// Returns the cluster in which Flux has deployed the manifests, and `adopt` has bounded each server that lacks a maxmemory.
+fn dump_adopted_servers(repository: &Repository, text: &str) -> Option<String> {
+    let mut objects: Vec<Value> = serde_saphyr::from_multiple(text).ok()?;
+    objects.retain(|object| object["metadata"].is_object());
+    let report: Value = serde_json::from_str(&repository.check("redis.yaml -o json").out).ok()?;
+    let mut pods = Vec::new();
+    for object in &mut objects {
+        let (name, kind) = (object["metadata"]["name"].clone(), object["kind"].clone());
+        let namespace = object["metadata"]["namespace"].as_str().unwrap_or("shop").to_owned();
+        object["metadata"]["namespace"] = json!(namespace);
+        let mut workloads = report["workloads"].as_array()?.iter();
+        let workload =
+            workloads.find(|workload| workload["object"]["name"] == name && workload["object"]["kind"] == kind);
+        let Some(server) = workload.and_then(|workload| workload["servers"].get(0)) else { continue };
+        let (Some(container), true) = (server["container"].as_str(), object["apiVersion"] == "apps/v1") else {
+            continue;
+        };
+        let (pod, time) = (format!("{}-0", name.as_str()?), "2027-01-05T11:00:00Z");
+        let limit = server["limitBytes"].as_u64().or(server["requestBytes"].as_u64().max(Some(512 << 20)))?;
+        let measured = json!({"v": 1, "time": time, "data": {container: 1}, "limits": {container: limit},
+            "set": [{"pod": pod, "container": container, "run": "1", "bytes": limit / 4}]});
+        let metadata = json!({"labels": {"kustomize.toolkit.fluxcd.io/name": "shop"},
+            "annotations": {"plimsoll.dev/adopt": "true", "plimsoll.dev/measured": measured.to_string()}});
+        json_patch::merge(object, &json!({"metadata": metadata}));
+        let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": name, "controller": true});
+        let status = json!({"name": container, "ready": true, "state": {"running": {"startedAt": time}}});
+        pods.push(json!({"apiVersion": "v1", "kind": "Pod", "spec": object["spec"]["template"]["spec"],
+            "metadata": {"name": pod, "namespace": namespace, "ownerReferences": [owner]},
+            "status": {"phase": "Running", "containerStatuses": [status]}}));
+    }
+    Some(json!({"apiVersion": "v1", "kind": "List", "items": ([objects, pods].concat())}).to_string())
+}
+
+/// Runs the `fix` commands of the planner, which `adopt` prints too.
+fn follow_audit(file: &Path, settings: &str, text: &str, tally: &Mutex<Tally>) {
+    let files = [("plimsoll.toml", settings), ("redis.yaml", text)];
+    let audited = Repository::new(&files);
+    let Some(dump) = dump_adopted_servers(&audited, text) else { return };
+    audited.write("dump.json", &dump);
+    let report: Value =
+        serde_json::from_str(&audited.plimsoll("audit -A --from-dump dump.json -o json").out).unwrap_or_default();
+    let commands =
+        report["audit"]["nextSteps"].as_array().into_iter().flatten().filter_map(|step| step["command"].as_str());
+    for command in commands.filter(|command| command.starts_with("plimsoll fix")) {
+        let repository = Repository::new(&files);
+        let ran = run_printed(&repository, command);
+        let mut tally = tally.lock().unwrap();
+        tally.planned += 1;
+        if read(&repository, "redis.yaml") == text {
+            tally.faults.push(format!(
+                "{} under {settings:?}: `{command}` writes nothing: {}{}",
+                file.display(),
+                ran.out,
+                ran.err
+            ));
+        }
+    }
+}
+
 fn follow_manifest(file: &Path, number: usize, tally: &Mutex<Tally>) {
     let Ok(text) = fs::read_to_string(file) else { return };
     let settings = write_settings(number);
+    follow_audit(file, &settings, &text, tally);
     let repository = Repository::new(&[("plimsoll.toml", &settings), ("redis.yaml", &text)]);
     for first in ["check .", "fix .", "fix . --suggested"] {
         let ran = repository.plimsoll(first);
@@ -146,9 +209,10 @@ fn follow_manifests(files: &[PathBuf]) {
             });
         }
     });
-    let Tally { reading, kept_promises, faults } = tally.into_inner().unwrap();
+    let Tally { reading, kept_promises, planned, faults } = tally.into_inner().unwrap();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
     assert!(kept_promises * 4 >= files.len() && reading.len() >= 2, "only {kept_promises} edits, and {reading:?}");
+    assert!(planned * 8 >= files.len(), "the audit printed only {planned} commands for {} files", files.len());
 }
 
 #[test]
@@ -162,4 +226,11 @@ fn printed_commands_have_the_stated_effect_on_sampled_fixtures() {
 #[ignore = "long: every fixture"]
 fn printed_commands_have_the_stated_effect_on_all_fixtures() {
     follow_manifests(&list_manifests(&root().join("tests/fixtures")));
+}
+
+#[test]
+#[ignore = "long: the corpus and the charts"]
+fn printed_commands_have_the_stated_effect_on_the_corpus_and_the_charts() {
+    let Some(corpus) = corpus("printed_commands_have_the_stated_effect_on_the_corpus_and_the_charts") else { return };
+    follow_manifests(&[list_manifests(&corpus), list_manifests(&corpus.with_file_name("charts"))].concat());
 }

@@ -2,6 +2,7 @@
 
 mod advice;
 mod caution_law;
+mod chart_commands;
 mod command;
 mod commands_law;
 mod deployed;
