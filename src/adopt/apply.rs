@@ -1,7 +1,7 @@
 //! `adopt --apply`: annotates the workloads whose data fits their memory limit. With `--now`, it also sets maxmemory on
 //! their running servers.
 //!
-//! Each server is recorded in the annotation before it is changed, so an interrupted run can be repeated or undone.
+//! Each server is recorded as pending before it is changed, and as done afterwards. So an interrupted run can be repeated or undone.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -167,9 +167,13 @@ async fn annotate_and_set_maxmemory(
         entry.skipped = refusing.map(|server| format!("{} refuses CONFIG", server.pod)).collect();
         unchanged.extend(entry.set_maxmemory_and_list_records_not_applied(survey, &to_set).await);
     }
-    // The audit assumes that each recorded server has a maxmemory, so unchanged servers are removed from the record.
-    if !unchanged.is_empty() {
+    // A record stays pending if it is unknown whether its server took the value.
+    if measurement.set.iter().any(|set| set.pending) {
         measurement.set.retain(|set| !unchanged.contains(set));
+        let samples = || group.iter().flat_map(|entry| &entry.servers).flat_map(|server| &server.info);
+        for set in &mut measurement.set {
+            set.pending &= !samples().any(|sample| sample.run_id == set.run && sample.maxmemory == set.bytes);
+        }
         try_write_adoption_annotations(group, annotator, &measurement).await;
     }
     if timing == ApplyTiming::Now {
@@ -303,10 +307,11 @@ impl WorkloadAdoptionPlan {
             let data = if is_just_full { sample.used_bytes.min(sample.maxmemory) } else { sample.used_bytes };
             let largest = measurement.data.entry(server.container.clone()).or_default();
             *largest = data.max(*largest);
-            measurement.set.extend(subject.find_record_that_adopt_set_current_maxmemory(server).cloned());
+            let done = subject.find_record_that_adopt_set_current_maxmemory(server);
+            measurement.set.extend(done.map(|set| SetMaxmemory { pending: false, ..set.clone() }));
         }
         for (index, bytes) in self.list_server_index_and_maxmemory_to_set_now(timing) {
-            measurement.set.extend(self.servers.get(index).and_then(|server| build_maxmemory_record(server, bytes)));
+            measurement.set.extend(self.servers.get(index).and_then(|server| build_pending_record(server, bytes)));
         }
         if subject.allows_eviction && self.may_adopt_or_lacks_only_allow_eviction() {
             measurement.evicts = list_eviction_policies_activated_by_adoption(subject, &self.servers);
@@ -364,7 +369,7 @@ impl WorkloadAdoptionPlan {
         };
         for &(index, bytes) in bytes_by_server_index {
             let Some(server) = self.servers.get_mut(index) else { continue };
-            let planned = build_maxmemory_record(server, bytes);
+            let planned = build_pending_record(server, bytes);
             if is_stopped {
                 unchanged.extend(planned);
                 continue;
@@ -419,8 +424,13 @@ pub(super) fn build_maxmemory_record(server: &QueriedServer, maxmemory: u64) -> 
         container: server.container.clone(),
         run,
         bytes: maxmemory,
+        pending: false,
         rewrites: None,
     })
+}
+
+fn build_pending_record(server: &QueriedServer, maxmemory: u64) -> Option<SetMaxmemory> {
+    Some(SetMaxmemory { pending: true, ..build_maxmemory_record(server, maxmemory)? })
 }
 
 fn is_replica(server: &QueriedServer) -> bool {

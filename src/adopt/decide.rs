@@ -6,7 +6,7 @@ use super::eviction::{
     describe_behaviour_at_maxmemory, find_eviction_policy_needing_allow_eviction_flag, is_evicting_policy,
     list_eviction_policies_activated_by_adoption,
 };
-use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
+use super::rollout::MaxmemoryAfterRollout;
 use super::server::{QueriedServer, ServerInfo};
 use super::subject::{AdoptionCandidate, configured_nonzero_maxmemory};
 use crate::kubernetes::Quantity;
@@ -247,7 +247,8 @@ fn skip_if_given_memory_does_not_fit(subject: &AdoptionCandidate) -> Option<Adop
     let given = Quantity::of_bytes(subject.given_memory?);
     (subject.rollout.lacks_limit && subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook).then(|| {
         AdoptionDecision::skipped_as_unmeasurable(&format!(
-            "{WITHHOLDS_LIMIT} rules out a limit of {given}; give less --memory, or none"
+            "a rollout adds no limit of {given}, because {}; give less --memory, or none",
+            subject.rollout.explain_missing_value()
         ))
     })
 }

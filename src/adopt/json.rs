@@ -16,7 +16,9 @@ impl ToJson for AdoptionPlan {
             .into_iter()
             .map(|entry| workload_to_json(entry, &self.command))
             .collect();
-        json!({"version": 1, "time": self.time, "workloads": workloads})
+        let count = self.count_servers();
+        json!({"version": 1, "time": self.time, "servers": {"bounded_for_good": count.bounded_for_good, "total": count.total},
+            "workloads": workloads})
     }
 }
 
@@ -25,7 +27,7 @@ fn workload_to_json(entry: &WorkloadAdoptionPlan, command: &AdoptCommand) -> Val
     let (next_rollout, reason) = match &subject.rollout.outlook {
         MaxmemoryAfterRollout::AlreadyConfigured => ("configured", None),
         MaxmemoryAfterRollout::AddedByWebhook => ("kept", None),
-        MaxmemoryAfterRollout::Lost(reason) => ("lost", Some(*reason)),
+        MaxmemoryAfterRollout::Lost(reason) => ("lost", Some(reason.as_str())),
         MaxmemoryAfterRollout::Unknown(reason) => ("unknown", Some(reason.as_str())),
     };
     let servers: Vec<Value> = entry.servers.iter().map(|server| server_to_json(entry, server)).collect();
@@ -56,7 +58,7 @@ pub(super) fn format_resize_command(entry: &WorkloadAdoptionPlan, command: &Adop
 }
 
 /// Describes the restart that the next step needs; `None` if it needs none.
-fn describe_restart(entry: &WorkloadAdoptionPlan) -> Option<String> {
+pub(super) fn describe_restart(entry: &WorkloadAdoptionPlan) -> Option<String> {
     let restarts = match entry.decision.step {
         AdoptionStep::RaiseLimit | AdoptionStep::NeedsLimit => !entry.can_resize_running_servers(),
         AdoptionStep::AdoptAtRollout | AdoptionStep::AdoptedWithMaxmemoryPending => true,

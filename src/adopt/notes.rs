@@ -6,7 +6,7 @@ use super::decide::AdoptionStep;
 use super::eviction::is_evicting_policy;
 use super::plan::WorkloadAdoptionPlan;
 use super::remaining::Progress;
-use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
+use super::rollout::MaxmemoryAfterRollout;
 use crate::rules::maxmemory::size;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION};
 
@@ -28,8 +28,11 @@ pub(super) fn list_cautions(entry: &WorkloadAdoptionPlan) -> Vec<String> {
         }
         notes.extend(describe_change_to_manifest(entry));
         let is_patched = subject.rollout.outlook == MaxmemoryAfterRollout::AddedByWebhook;
-        if is_patched && subject.rollout.lacks_limit {
-            notes.insert(format!("the next rollout adds no memory limit, because {WITHHOLDS_LIMIT} rules it out."));
+        if is_patched && subject.rollout.lacks_limit && entry.progress() == Progress::ToAdopt {
+            notes.insert(format!(
+                "the next rollout adds no memory limit, because {}.",
+                subject.rollout.explain_missing_value()
+            ));
         }
     }
     // Without a known server, the step says this.

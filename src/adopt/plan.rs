@@ -17,7 +17,7 @@ use crate::engine::OwnerRelation;
 use crate::kubernetes::ObjectRef;
 use crate::live::{MAX_CONCURRENT_QUERIES, ServerSurvey, StuckPod, WorkloadQuery};
 use crate::manifests::{ManifestWorkload, ProgressItem, map_in_parallel};
-use crate::next::{Bound, TemplateOwner};
+use crate::next::{Bound, ServerCount, TemplateOwner};
 use crate::policy::Policies;
 use crate::rules::maxmemory::size::MAXMEMORY;
 use crate::rules::{Measurement, advise_annotation};
@@ -103,6 +103,7 @@ impl AdoptionPlan {
         for (entry, manifest) in entries.iter_mut().zip(&mut workloads) {
             entry.forecast_steps(policies, manifest);
         }
+        let enforced = &options.enforced;
         // A replica's first limit follows its master's, which the first round chooses.
         for is_first_round in [true, false] {
             let work = stream::iter(entries.iter_mut().zip(&workloads));
@@ -119,6 +120,7 @@ impl AdoptionPlan {
                             policies,
                             manifest,
                             &entry.build_trial_measurement(),
+                            enforced.contains(&manifest.name().namespace),
                         )
                         .await
                     };
@@ -130,6 +132,10 @@ impl AdoptionPlan {
         }
         hold_back_incomplete_resources(&mut entries);
         Ok(Self { time: Timestamp::now(), entries, is_undo: false, was_shown: false, command: options.command })
+    }
+
+    pub(crate) fn count_servers(&self) -> ServerCount {
+        self.entries.iter().map(WorkloadAdoptionPlan::count_servers).sum()
     }
 
     pub(crate) fn has_failures(&self) -> bool {

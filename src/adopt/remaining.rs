@@ -3,11 +3,14 @@
 use super::apply::ApplyTiming;
 use super::decide::{AdoptionStep, is_cluster_broken};
 use super::plan::{AdoptCommand, WorkloadAdoptionPlan};
-use super::rollout::{MaxmemoryAfterRollout, WITHHOLDS_LIMIT};
+use super::rollout::MaxmemoryAfterRollout;
 use super::subject::configured_nonzero_maxmemory;
 use crate::command::{Command, Printer};
 use crate::kubernetes::Quantity;
-use crate::next::{self, Actor, Bound, DataOutcome, Effect, Obstacle, Reason, Rollout, ServerRole, Situation, Step};
+use crate::next::{
+    self, Actor, Bound, DataOutcome, Effect, Obstacle, Reason, Rollout, RunningWorkload, ServerCount, ServerRole,
+    Situation, Step,
+};
 use crate::rules::has_no_maxmemory;
 use crate::rules::maxmemory::size::MAXMEMORY;
 
@@ -116,6 +119,24 @@ impl WorkloadAdoptionPlan {
         }
     }
 
+    pub(super) fn count_servers(&self) -> ServerCount {
+        let (subject, progress) = (&self.subject, self.progress());
+        let running = RunningWorkload {
+            workload: &subject.workload,
+            stored: &subject.stored,
+            derivation: subject.derivation,
+            live: self.servers.iter().map(|server| &server.live).collect(),
+            has_start_values: subject.situation.start_step.is_some() && progress == Progress::Bounded,
+        };
+        // A server that holds much, or was not measured, may still have its bound.
+        let has_present_template = match progress {
+            Progress::Bounded => true,
+            Progress::AwaitsLimit | Progress::LeftAlone | Progress::Skipped => !subject.situation.has_old_pods,
+            _ => false,
+        };
+        if has_present_template { running.count_servers() } else { running.count_servers().with_none_bounded() }
+    }
+
     /// Returns `None` if nothing remains, or only `--apply --now`.
     pub(super) fn find_remaining_step(&self, adopt: &AdoptCommand, all: &[Self]) -> Option<RemainingStep> {
         let server = self.describe_situation(all)?;
@@ -200,9 +221,11 @@ impl WorkloadAdoptionPlan {
             _ if !has_limit && subject.resource.is_some() => {
                 Rollout::LacksLimit("an operator makes its Pods".to_owned())
             }
-            MaxmemoryAfterRollout::Lost(cause) => Rollout::LacksMaxmemory((*cause).to_owned()),
+            MaxmemoryAfterRollout::Lost(cause) => Rollout::LacksMaxmemory(cause.clone()),
             MaxmemoryAfterRollout::Unknown(cause) => Rollout::Unknown(cause.clone()),
-            _ if !has_limit && subject.rollout.lacks_limit => Rollout::LacksLimit(WITHHOLDS_LIMIT.to_owned()),
+            _ if !has_limit && subject.rollout.lacks_limit => {
+                Rollout::LacksLimit(subject.rollout.explain_missing_value())
+            }
             MaxmemoryAfterRollout::AddedByWebhook => Rollout::AddsMaxmemory,
             MaxmemoryAfterRollout::AlreadyConfigured if has_limit => Rollout::Configured,
             MaxmemoryAfterRollout::AlreadyConfigured => Rollout::AddsLimit,

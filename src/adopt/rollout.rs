@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -18,8 +19,9 @@ use crate::report::MarkedWorkload;
 use crate::rules::{ADOPT, MEASURED_ANNOTATION, Measurement};
 use crate::workload::Workload;
 
-/// What can keep the webhook from adding a limit. The object of a dry run does not show which.
-pub(super) const WITHHOLDS_LIMIT: &str = "the nodes' free memory, a quota, an autoscaler or the policy";
+/// How often a dry run is sent while an enforcing webhook withholds a value. One of its look-ups may have failed.
+const MAX_DRY_RUNS: usize = 3;
+const PAUSE_BETWEEN_DRY_RUNS: Duration = Duration::from_millis(500);
 
 /// The predicted result of a workload's next rollout.
 #[derive(Debug, Default)]
@@ -36,6 +38,8 @@ pub(super) struct RolloutPrediction {
     pub(super) added_request: u64,
     /// True if a server has no memory limit even after the rollout.
     pub(super) lacks_limit: bool,
+    /// The first warning of the dry run.
+    pub(super) warning: Option<String>,
 }
 
 /// A value that the webhook writes into a container at a rollout.
@@ -56,7 +60,7 @@ pub(super) enum MaxmemoryAfterRollout {
     #[default]
     AddedByWebhook,
     /// The rollout adds no maxmemory. The text gives the reason.
-    Lost(&'static str),
+    Lost(String),
     /// The dry run of the rollout failed. The text gives the reason.
     Unknown(String),
 }
@@ -70,7 +74,7 @@ impl RolloutPrediction {
         } else if keeps_adoption {
             MaxmemoryAfterRollout::AddedByWebhook
         } else {
-            MaxmemoryAfterRollout::Lost("an operator makes its Pods")
+            MaxmemoryAfterRollout::Lost("an operator makes its Pods".to_owned())
         };
         Self { maxmemory, outlook, ..Self::default() }
     }
@@ -80,8 +84,17 @@ impl RolloutPrediction {
         policies: &Policies,
         manifest: &ManifestWorkload<'_>,
         measurement: &Measurement,
+        is_enforced: bool,
     ) -> Self {
         let mut prediction = Self::predict_values(reader, policies, manifest, measurement).await;
+        for _ in 1..MAX_DRY_RUNS {
+            let is_withheld = prediction.lacks_limit || matches!(prediction.outlook, MaxmemoryAfterRollout::Lost(_));
+            if !is_enforced || !is_withheld || prediction.warning.is_none() {
+                break;
+            }
+            tokio::time::sleep(PAUSE_BETWEEN_DRY_RUNS).await;
+            prediction = Self::predict_values(reader, policies, manifest, measurement).await;
+        }
         if read_maxmemory_by_container(&manifest.workload).len() == manifest.workload.servers().count() {
             prediction.outlook = MaxmemoryAfterRollout::AlreadyConfigured;
         }
@@ -103,7 +116,7 @@ impl RolloutPrediction {
         let Some(mut rolled) = with_pod_restart_change(stored) else {
             return Self {
                 maxmemory: configured,
-                outlook: MaxmemoryAfterRollout::Lost("it has no Pod template to patch"),
+                outlook: MaxmemoryAfterRollout::Lost("it has no Pod template to patch".to_owned()),
                 lacks_limit: !measurement.limits.is_empty(),
                 ..Self::default()
             };
@@ -116,7 +129,7 @@ impl RolloutPrediction {
         let predicted =
             read(&simulate_admission(policies, &Arc::new(rolled), Some(stored), manifest.inventory()).stored);
         let dry_run = match reader.dry_run_merge_patch(&workload.object, &patch).await {
-            Ok(object) => read(&Arc::new(object)),
+            Ok(answer) => Self { warning: answer.warning, ..read(&Arc::new(answer.object)) },
             Err(error) if error.to_string().contains("cannot patch") => {
                 return Self {
                     outlook: MaxmemoryAfterRollout::Unknown("a dry run requires the right to patch".to_owned()),
@@ -133,12 +146,22 @@ impl RolloutPrediction {
         if dry_run.maxmemory.len() == servers {
             return dry_run;
         }
-        let reason = if predicted.maxmemory.len() == servers {
-            "no enforcing webhook patches it"
+        let reason = if predicted.maxmemory.len() < servers {
+            "its policy or its configuration keeps the webhook from writing one".to_owned()
+        } else if dry_run.warning.is_some() {
+            dry_run.explain_missing_value()
         } else {
-            "its policy or its configuration keeps the webhook from writing one"
+            "no enforcing webhook patches it".to_owned()
         };
         Self { maxmemory: predicted.maxmemory, outlook: MaxmemoryAfterRollout::Lost(reason), ..dry_run }
+    }
+
+    /// Says only what the dry run has shown, since its object does not tell why a value is missing.
+    pub(super) fn explain_missing_value(&self) -> String {
+        match &self.warning {
+            Some(warning) => format!("its dry run got none, but the warning \"{warning}\""),
+            None => "its dry run got none".to_owned(),
+        }
     }
 
     /// Builds the prediction by comparing a workload with the object that its rollout would store. The caller has

@@ -309,7 +309,7 @@ impl AdoptionCandidate {
         let given = measurement.maxmemory_for_next_pod(&container, server.limit, self.derivation.ratio);
         let bytes = server.start_maxmemory.or(given).or(measurement.highest_maxmemory_set(&container))?;
         let Ok(sample) = &server.info else {
-            return Some(SetMaxmemory { pod, container, run: String::new(), bytes, rewrites: None });
+            return Some(SetMaxmemory { pod, container, run: String::new(), bytes, pending: false, rewrites: None });
         };
         let is_adopted_value =
             sample.maxmemory == bytes || measurement.earlier.get(&container) == Some(&sample.maxmemory);
@@ -319,6 +319,7 @@ impl AdoptionCandidate {
             container,
             run: sample.run_id.clone(),
             bytes: sample.maxmemory,
+            pending: false,
             rewrites: None,
         })
     }

@@ -28,7 +28,9 @@ impl ToText for AdoptionPlan {
             let none = if self.is_undo { "No workload has an adoption to undo." } else { "No Redis server was found." };
             return page.write_wrapped(none, 0);
         }
-        if self.is_undo || !self.was_shown {
+        if !self.is_undo && self.was_shown {
+            self.write_count(page)?;
+        } else {
             self.write_plan(page)?;
         }
         if self.is_undo { Ok(()) } else { self.write_total_and_remaining_steps(page) }
@@ -48,7 +50,14 @@ impl AdoptionPlan {
         entries
     }
 
+    fn write_count(&self, page: &mut Page<'_>) -> io::Result<()> {
+        writeln!(page.out, "{BOLD}{}{BOLD:#}", self.count_servers())
+    }
+
     fn write_plan(&self, page: &mut Page<'_>) -> io::Result<()> {
+        if !self.is_undo {
+            self.write_count(page)?;
+        }
         let entries = self.list_workloads_by_progress();
         if self.is_undo || self.command.names_workload() {
             entries.iter().try_for_each(|entry| self.write_workload_section(page, entry))?;

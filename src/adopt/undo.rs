@@ -149,7 +149,7 @@ async fn try_remove_written_maxmemory(group: &mut [&mut WorkloadAdoptionPlan], a
     }
     for entry in group {
         entry.changes.push(format!("removed the maxmemory from {}", field.display_path()));
-        entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("its maxmemory was removed");
+        entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("its maxmemory was removed".to_owned());
         // A server that has started since then took the value from the resource, and is on no record.
         if let Some(measurement) = &mut entry.subject.measurement {
             measurement.set.extend(entry.servers.iter().filter_map(|server| build_maxmemory_record(server, bytes)));

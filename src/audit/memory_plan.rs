@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+use serde_json::Value;
+
 use super::pods::{PodState, RedisPodIndex, read_memory_limit_bytes};
 use crate::change::predict_restart;
-use crate::engine::{LateStart, MeasuredServer, find_overriding_maxmemory, takes_adopted_maxmemory};
+use crate::engine::{LateStart, MeasuredServer, OwnerRelation, find_overriding_maxmemory, takes_adopted_maxmemory};
 use crate::impact::WithPods;
 use crate::kubernetes::managers::{TERRAFORM_MANIFEST, has_field_manager};
 use crate::kubernetes::{Inventory, string_in_map};
 use crate::manifests::ManifestWorkload;
-use crate::next::{Bound, BoundedServer, MemoryShortage, ServerRole, Situation};
+use crate::next::{Bound, BoundedServer, MemoryShortage, RunningWorkload, ServerCount, ServerRole, Situation};
 use crate::policy::{MemorySize, Policies, Policy, Target};
 use crate::report::LoweredLimit;
 use crate::report::{AdoptionState, MemoryPlan, MoreMemory, WorkloadHistory};
@@ -30,14 +33,21 @@ pub(super) fn read_adoption_state(workload: &ManifestWorkload, pods: &[&PodState
     let Some(measurement) = Measurement::read_from_annotation(resource).filter(|_| !pods.is_empty()) else {
         return AdoptionState::Annotated;
     };
+    let is_unset = workload.workload.servers().any(has_no_maxmemory);
+    let mut state = AdoptionState::MaxmemorySet;
     for pod in pods {
-        let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name)
-            && pod.started.is_some_and(|started| started <= measurement.time);
-        if !was_set && !starts_with_maxmemory(workload, pod) {
-            return AdoptionState::Annotated;
+        let was_set = measurement.set.iter().any(|set| set.pod == pod.name.name && !set.pending);
+        let is_old = |time: Option<Timestamp>| time.is_some_and(|time| time <= measurement.time);
+        if (was_set && is_old(pod.started)) || starts_with_maxmemory(workload, pod) {
+            continue;
         }
+        // A new Pod may have got a maxmemory from a configuration that can't be read.
+        if was_set && pod.started.is_some() && (is_unset || is_old(pod.created)) {
+            return AdoptionState::Lost;
+        }
+        state = AdoptionState::Annotated;
     }
-    AdoptionState::MaxmemorySet
+    state
 }
 
 /// Finds the Pod whose limit is furthest below its template's.
@@ -98,6 +108,7 @@ pub(super) fn plan_memory(
         is_terraform_manifest: has_field_manager(workload.written_object(), TERRAFORM_MANIFEST),
         late_start,
         shortage: find_shortage(workload, policy),
+        servers: count_servers(workload, history, pods, policy),
         ..MemoryPlan::default()
     };
     if workload.component().is_none() {
@@ -126,6 +137,29 @@ pub(super) fn plan_memory(
         plan.more_memory = double_memory(workload, policy, measurement.as_ref());
     }
     plan
+}
+
+fn count_servers(
+    workload: &ManifestWorkload,
+    history: &WorkloadHistory,
+    pods: &[&PodState],
+    policy: &Policy,
+) -> ServerCount {
+    // The workload of such a Pod counts it.
+    if workload.owner_relation == OwnerRelation::ShrunkPod {
+        return ServerCount::default();
+    }
+    let model = workload.model_for_sizing();
+    let has_start_values = model.operator.is_some() && history.adoption == AdoptionState::MaxmemorySet;
+    let (stored, live) = (workload.written_object(), Vec::from_iter(&workload.workload.live));
+    let running = RunningWorkload { workload: &model, stored, derivation: policy.derivation, live, has_start_values };
+    // A Pod from before the limit stays without it.
+    let lacks_limit = |pod: &Value| {
+        let mut limited = model.servers().filter(|server| server.memory.limit.is_some());
+        limited.any(|server| read_memory_limit_bytes(pod, &server.name).is_none())
+    };
+    let has_old_pod = pods.iter().any(|pod| pod.is_active && pod.object.as_deref().is_some_and(lacks_limit));
+    if has_old_pod { running.count_servers().with_none_bounded() } else { running.count_servers() }
 }
 
 /// Lists the role of each Pod's server; none unless all have answered.

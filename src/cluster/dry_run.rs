@@ -1,7 +1,9 @@
 //! Sends patches as server-side dry runs, which pass through validation and all webhooks but store nothing.
 
+use hyper::header::WARNING;
 use json_patch::PatchOperation;
 use kube::api::{Patch, PatchParams};
+use kube::client::Body;
 use kube::core::response::{Status, StatusCause};
 use serde_json::Value;
 
@@ -33,6 +35,11 @@ pub(crate) enum DryRunError {
     Failed(String),
 }
 
+pub(crate) struct PatchAnswer {
+    pub(crate) object: Value,
+    pub(crate) warning: Option<String>,
+}
+
 impl ClusterReader {
     /// Sends a JSON Patch for `object` as a dry run. No option makes this method store the patch.
     ///
@@ -42,12 +49,16 @@ impl ClusterReader {
         // kube depends on another version of the json-patch crate, so the operations are converted through JSON.
         let patch = serde_json::to_value(patch).and_then(serde_json::from_value);
         let patch = Patch::Json(patch.map_err(|error| DryRunError::Failed(error.to_string()))?);
-        self.send_patch_and_return_response_body(object, &build_dry_run_params(), &patch).await.map(drop)
+        self.send_patch(object, &build_dry_run_params(), &patch).await.map(drop)
     }
 
-    /// Tries a merge patch in a dry run, and returns the object as it would be stored.
-    pub(crate) async fn dry_run_merge_patch(&self, object: &ObjectRef, patch: &Value) -> Result<Value, DryRunError> {
-        self.send_merge_patch_and_return_patched_object(object, &build_dry_run_params(), patch).await
+    /// Tries a merge patch in a dry run. Returns the object as it would be stored, and the first warning.
+    pub(crate) async fn dry_run_merge_patch(
+        &self,
+        object: &ObjectRef,
+        patch: &Value,
+    ) -> Result<PatchAnswer, DryRunError> {
+        self.send_patch(object, &build_dry_run_params(), &Patch::Merge(patch)).await
     }
 
     pub(super) async fn send_merge_patch_and_return_patched_object(
@@ -56,31 +67,44 @@ impl ClusterReader {
         params: &PatchParams,
         patch: &Value,
     ) -> Result<Value, DryRunError> {
-        let text = self.send_patch_and_return_response_body(object, params, &Patch::Merge(patch)).await?;
-        parse_json_without_managed_fields(&text).map_err(|error| DryRunError::Failed(error.to_string()))
+        Ok(self.send_patch(object, params, &Patch::Merge(patch)).await?.object)
     }
 
-    async fn send_patch_and_return_response_body(
+    async fn send_patch(
         &self,
         object: &ObjectRef,
         params: &PatchParams,
         patch: &Patch<&Value>,
-    ) -> Result<String, DryRunError> {
+    ) -> Result<PatchAnswer, DryRunError> {
         let kind = Kind::of(object).filter(|_| is_valid_object_name(&object.name));
         let requests = kind
             .and_then(|kind| create_request_builder_if_names_are_valid(kind, &object.api_version, &object.namespace));
         let requests = requests.ok_or_else(|| DryRunError::NotPatchable(object.clone()))?;
-        let request = requests.patch(&object.name, params, patch);
-        let response = self.client.request_text(request.map_err(|error| DryRunError::Failed(error.to_string()))?);
+        let request =
+            requests.patch(&object.name, params, patch).map_err(|error| DryRunError::Failed(error.to_string()))?;
+        // kube's own reading of the response would drop the warnings.
+        let response = async {
+            let (head, body) = self.client.send(request.map(Body::from)).await?.into_parts();
+            Ok::<_, kube::Error>((head, body.collect_bytes().await?))
+        };
         let response = match self.timeout {
             Some(timeout) => tokio::time::timeout(timeout, response).await.map_err(|_| DryRunError::Late)?,
             None => response.await,
         };
-        response.map_err(|error| match error {
-            kube::Error::Api(status) => DryRunError::Refused(format_api_error_without_field_values(&status)),
-            error => DryRunError::Failed(format_innermost_error_source(&error)),
-        })
+        let (head, body) = response.map_err(|error| DryRunError::Failed(format_innermost_error_source(&error)))?;
+        if !head.status.is_success() {
+            let refusal = serde_json::from_slice(&body).map(|status| format_api_error_without_field_values(&status));
+            return Err(DryRunError::Refused(refusal.unwrap_or_else(|_| head.status.to_string())));
+        }
+        let object = parse_json_without_managed_fields(&String::from_utf8_lossy(&body));
+        let warning = head.headers.get(WARNING).and_then(|header| unquote_warning(header.as_bytes()));
+        Ok(PatchAnswer { object: object.map_err(|error| DryRunError::Failed(error.to_string()))?, warning })
     }
+}
+
+/// Returns the text of a header such as `299 - "text"`.
+fn unquote_warning(header: &[u8]) -> Option<String> {
+    serde_json::from_slice(header.splitn(3, |byte| *byte == b' ').nth(2)?).ok()
 }
 
 fn build_dry_run_params() -> PatchParams {
@@ -116,7 +140,6 @@ fn format_status_cause_without_field_value(StatusCause { field, message, .. }: &
 #[cfg(test)]
 mod tests {
     use hyper::{Request, Response};
-    use kube::client::Body;
     use serde_json::{Value, json};
 
     use super::*;

@@ -22,7 +22,7 @@ pub(crate) enum Command {
     DeletePod(ObjectRef),
     /// Waits until this many Pods of a workload are ready.
     AwaitReady(ObjectRef, u64),
-    Describe(ObjectRef),
+    DescribePod(ObjectRef),
     /// Waits until the replica in this Pod is in sync with its master.
     AwaitSync(ObjectRef),
     /// Waits until each Sentinel knows the new replicas.

@@ -30,13 +30,13 @@ impl Printer {
                     quote_for_shell(&patch.to_string())
                 )
             }
-            Command::DeletePod(pod) => self.format_kubectl("delete", pod),
+            Command::DeletePod(pod) => self.format_for_pod("delete", pod),
             Command::AwaitReady(workload, pods) => {
                 let ready = if workload.kind == "DaemonSet" { "numberReady" } else { "readyReplicas" };
                 let wait = self.format_kubectl("wait", workload);
                 format!("{wait} --for='jsonpath={{.status.{ready}}}={pods}' --timeout=10m")
             }
-            Command::Describe(object) => self.format_kubectl("describe", object),
+            Command::DescribePod(pod) => self.format_for_pod("describe", pod),
             Command::AwaitSync(pod) => {
                 format!("# Wait until `INFO replication` on {} says master_link_status:up.", pod.name)
             }
@@ -73,6 +73,10 @@ impl Printer {
     /// Returns one line, on which a command runs only if those before it have passed.
     pub(crate) fn format_in_order(&self, commands: &[Command]) -> String {
         commands.iter().map(|command| self.format(command)).collect::<Vec<_>>().join(" && ")
+    }
+
+    fn format_for_pod(&self, verb: &str, pod: &ObjectRef) -> String {
+        format!("kubectl {verb} pod {}{}{}", quote_for_shell(&pod.name), Scope::namespace(&pod.namespace), self.cluster)
     }
 
     pub(crate) fn format_kubectl(&self, verb: &str, object: &ObjectRef) -> String {

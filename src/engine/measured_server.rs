@@ -85,7 +85,7 @@ impl<'a> MeasuredServer<'a> {
     }
 
     fn list_set_pods(&self) -> impl Iterator<Item = &String> {
-        self.measurement.set.iter().filter(|set| set.container == self.server.name).map(|set| &set.pod)
+        self.measurement.set.iter().filter(|set| set.container == self.server.name && !set.pending).map(|set| &set.pod)
     }
 
     /// Lists the Pods whose maxmemory `adopt` set, and with them the other Pods of a StatefulSet.

@@ -22,7 +22,7 @@ fn remove_obstacle(server: &Situation) -> Option<Step> {
     let reason = Reason::Obstacle(obstacle.clone());
     let adopt = Adopt::new(Scope::of(&server.deployed), AdoptAction::SetNow);
     let command = match obstacle {
-        Obstacle::StuckPod { name, .. } => Command::Describe(server.pod(name)),
+        Obstacle::StuckPod { name, .. } => Command::DescribePod(server.pod(name)),
         Obstacle::BrokenCluster(_) => Command::AuditLive(Scope::namespace(&server.deployed.namespace)),
         Obstacle::Unmeasured(_) | Obstacle::Outdated(_) => Command::Adopt(adopt),
         Obstacle::WouldEvict(_) => Command::Adopt(Adopt { allows_eviction: true, ..adopt }),

@@ -104,7 +104,9 @@ impl Files {
 
 fn has_place_for_maxmemory(server: &Container) -> bool {
     let is_written = server.config.as_ref().is_some_and(|config| config.maxmemory.value().is_some());
-    is_written || !matches!(*server.delivery_of(MAXMEMORY), Delivery::Display(_) | Delivery::Unknown(_))
+    let has_delivery = !matches!(*server.delivery_of(MAXMEMORY), Delivery::Display(_) | Delivery::Unknown(_));
+    // `fix` never writes over a value that it can't read.
+    is_written || (has_no_maxmemory(server) && has_delivery)
 }
 
 fn read_fix_target(manifest: &ManifestWorkload, policy: &Policy, owner: Option<&TemplateOwner>) -> FixTarget {

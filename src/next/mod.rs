@@ -4,6 +4,7 @@
 
 mod change;
 mod choose;
+mod count;
 mod files;
 mod pod_hold;
 mod shortage;
@@ -14,6 +15,7 @@ mod template_owner;
 
 pub(crate) use self::change::{ChangeKind, DataOutcome, RedisChange};
 pub(crate) use self::choose::choose;
+pub(crate) use self::count::{RunningWorkload, ServerCount};
 pub(crate) use self::files::Bound;
 pub(crate) use self::shortage::{BoundedServer, MemoryShortage};
 pub(crate) use self::situation::{Obstacle, Rollout, ServerRole, Situation};

@@ -6,7 +6,7 @@ use super::{MIB, after_apply, assert_not_adopted, plan, server, stateful_set_wit
 use crate::adopt::apply::ApplyTiming;
 use crate::adopt::decide::AdoptionStep;
 use crate::adopt::first_limit::choose_first_limits;
-use crate::adopt::json::format_resize_command;
+use crate::adopt::json::{describe_restart, format_resize_command};
 use crate::adopt::plan::{AdoptCommand, WorkloadAdoptionPlan, link_replicas_to_masters_and_update_decisions};
 use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::AdoptionCandidate;
@@ -76,7 +76,7 @@ fn only_the_memory_option_changes_a_recorded_limit() {
     let mut entry = decide_again(after_apply(decide_again(entry), vec![full]));
     assert_eq!(entry.subject.first_limits["redis"], 256 * MIB);
     assert_eq!(resize_command(&entry), "plimsoll adopt sts/a -n shop --memory 320Mi --apply --now");
-    assert_eq!(entry.describe_restart(), None);
+    assert_eq!(describe_restart(&entry), None);
     for (given, limit, maxmemory) in [(64, 320, 146), (1024, 1024, 481)] {
         entry.subject.given_memory = Some(given * MIB);
         entry = decide_again(entry);
@@ -125,7 +125,7 @@ fn a_replica_in_another_workload_gets_room_for_its_master() {
 fn a_small_limit_gets_the_whole_command_and_the_cost_of_its_restart() {
     let entry = plan_under(&policies("bounded"), &super::stateful_set(1), server(0, 60));
     assert_eq!(resize_command(&entry), "plimsoll fix . --workload shop/a --memory 512Mi");
-    assert!(entry.describe_restart().unwrap().contains("its data is lost"));
+    assert!(describe_restart(&entry).unwrap().contains("its data is lost"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The forecast beside a printed step is what follows from that very step.
+//! The forecast beside a printed step is what follows from that very step, and `adopt` and the audit print the same one.
 //!
 //! `Shape::follow` is a model of Kubernetes and Redis that shares nothing with the forecast. `node::adopt::forecasts`
 //! follows a sample on real servers.
@@ -7,18 +7,21 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::audited::find_audit_step;
 use super::first_limits::{adopt_command, policies};
 use super::{after_apply, server, with_sample};
 use crate::adopt::plan::WorkloadAdoptionPlan;
 use crate::adopt::remaining::{Progress, RemainingStep, StepGroup};
-use crate::adopt::rollout::RolloutPrediction;
+use crate::adopt::rollout::{MaxmemoryAfterRollout, RolloutPrediction};
 use crate::adopt::server::QueriedServer;
 use crate::adopt::subject::AdoptionCandidate;
 use crate::live::WorkloadQuery;
 use crate::manifests::ManifestSet;
 use crate::policy::Policies;
+use crate::report::AuditNextStep;
 use crate::workload::{Answers, Fields, LiveServer};
 
+const FIRST_MASTER: &str = "a-1";
 const CLUSTER_WITHOUT_NODES_FILE: &str = include_str!("../../../tests/data/steps/cluster-without-nodes-file.yaml");
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +61,8 @@ enum Setup {
     Replica,
     Cluster,
     ClusterWithoutNodesFile,
+    /// Three servers, whose Sentinels find their master at run time.
+    Sentinels,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,6 +128,7 @@ impl Shape {
         let mut setups = vec![Setup::Single, Setup::Single, Setup::Unread, Setup::Replica];
         if matches!(controller, StatefulSet | StatefulSetOnDelete) {
             setups.extend([Setup::Cluster, Setup::ClusterWithoutNodesFile]);
+            setups.extend((owner == user).then_some([Setup::Sentinels; 2]).into_iter().flatten());
         }
         let volumes = [Volume::None, Volume::EmptyDir, Volume::Claim, Volume::Claim, Volume::HostPath, Volume::Nfs];
         let savings = [Saving::Off, Saving::Stopped, Saving::Snapshots, Saving::Snapshots, Saving::AppendOnly];
@@ -171,6 +177,7 @@ impl Shape {
         let mut arguments = match self.setup {
             Setup::Unread => return vec!["/settings/redis.conf"],
             Setup::Single => vec![],
+            Setup::Sentinels => vec!["--replicaof", "a-0.a", "6379"],
             Setup::Replica => vec!["--replicaof", "other", "6379"],
             Setup::Cluster => vec!["--cluster-enabled", "yes"],
             Setup::ClusterWithoutNodesFile => {
@@ -216,7 +223,7 @@ impl Shape {
         let mut object = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "a", "namespace": "shop"}, "spec": spec});
         if kind == "DaemonSet" {
             object["status"] = json!({"desiredNumberScheduled": 1});
-        } else if self.is_cluster() {
+        } else if self.is_cluster() || self.setup == Setup::Sentinels {
             object["spec"]["replicas"] = json!(3);
         }
         if self.owner == Owner::UnknownOperator {
@@ -260,10 +267,63 @@ impl Shape {
         }
     }
 
-    fn find_step(self, policies: &Policies) -> RemainingStep {
+    fn build_objects(self) -> Vec<Value> {
         let is_plain = matches!(self.owner, Owner::User | Owner::UnknownOperator);
-        let object = if is_plain { self.build_workload() } else { self.build_resource() };
-        find_step(&adopt(policies, &object.to_string(), &self.build_answers()))
+        let mut objects = vec![if is_plain { self.build_workload() } else { self.build_resource() }];
+        if self.setup == Setup::Sentinels {
+            let script =
+                "echo \"sentinel monitor main $(hostname -i) 6379 2\" >/tmp/s.conf; exec redis-sentinel /tmp/s.conf";
+            let sentinel = json!({"name": "sentinel", "image": "redis:7.4", "command": ["sh", "-c", script]});
+            objects.push(
+                json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "a-sentinel", "namespace": "shop"},
+                "spec": {"replicas": 3, "template": {"spec": {"containers": [sentinel]}}}}),
+            );
+        }
+        objects
+    }
+
+    fn find_step(self, policies: &Policies) -> RemainingStep {
+        self.find_both_steps(policies, &self.build_objects()).0
+    }
+
+    /// Returns the step of `adopt`, and that of the audit.
+    fn find_both_steps(self, policies: &Policies, objects: &[Value]) -> (RemainingStep, AuditNextStep) {
+        let manifests = json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string();
+        let mut entry = adopt(policies, &manifests, &self.build_answers());
+        if self.setup == Setup::Sentinels {
+            for server in entry.servers.iter_mut().filter(|server| server.pod != FIRST_MASTER) {
+                server.info.as_mut().unwrap().is_replica = true;
+                server.live.answers.info.insert("role", "slave".to_owned());
+            }
+        }
+        (find_step(&entry), find_audit_step(policies, objects, &entry))
+    }
+
+    /// Follows the steps for Sentinels, and fails if one replaces the master of that moment, or if a Pod stays.
+    fn follow_failover(self, lines: &[String]) {
+        let (mut master, mut replaced) = (FIRST_MASTER, BTreeSet::new());
+        let (mut is_held, mut has_new_template) = (self.controller == Controller::StatefulSetOnDelete, false);
+        let mut syncing = None;
+        for line in lines {
+            let words: Vec<&str> = line.split(' ').collect();
+            match words[..] {
+                ["kubectl", "patch", ..] => is_held = line.contains("OnDelete"),
+                ["kubectl", "rollout", "restart", ..] => has_new_template = true,
+                ["kubectl", "delete", "pod", pod, ..] => {
+                    assert!(has_new_template && pod != master && syncing.is_none(), "{line}: {lines:#?}");
+                    replaced.insert(pod);
+                    syncing = Some(pod);
+                }
+                _ if line.contains("SENTINEL FAILOVER") => {
+                    assert_eq!(syncing.replace(master), None, "{lines:#?}");
+                    master = replaced.first().unwrap();
+                }
+                _ if line.contains("master_link_status") => syncing = syncing.filter(|pod| !words.contains(pod)),
+                _ => assert!(line.starts_with('#'), "{line}"),
+            }
+            assert!(is_held || !has_new_template || replaced.len() == 3, "a rolling update begins: {lines:#?}");
+        }
+        assert_eq!((replaced.len(), is_held), (3, self.controller == Controller::StatefulSetOnDelete), "{lines:#?}");
     }
 }
 
@@ -285,6 +345,9 @@ fn adopt(policies: &Policies, manifests: &str, answers: &Answers) -> WorkloadAdo
         entry.subject.rollout =
             RolloutPrediction::for_operator(&manifest.workload, entry.subject.keeps_adoption_in_new_pods());
     }
+    if manifest.name().kind == "ReplicaSet" {
+        entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("no webhook patches it".to_owned());
+    }
     entry.update_decision();
     let maxmemory = entry.planned_maxmemory(&entry.servers[0]).unwrap();
     let bounded = entry.servers.iter().map(|server| with_sample(server.clone(), |info| info.maxmemory = maxmemory));
@@ -299,7 +362,7 @@ fn find_step(entry: &WorkloadAdoptionPlan) -> RemainingStep {
 /// Returns `None` for a step that asks for no restart.
 fn read_action(step: &RemainingStep) -> Option<Action> {
     match step.command.as_deref() {
-        Some(command) if command.contains("delete pod/") => Some(Action::DeletePods),
+        Some(command) if command.contains("delete pod") => Some(Action::DeletePods),
         Some(command) if command.contains("Recreate") => Some(Action::ChangeTemplateUnderRecreate),
         Some(_) => Some(Action::ChangeTemplate),
         None if step.advice.contains("Deleting a Pod") => Some(Action::DeletePods),
@@ -311,17 +374,27 @@ fn read_action(step: &RemainingStep) -> Option<Action> {
 fn each_printed_step_does_what_its_forecast_says() {
     let policies = policies("bounded");
     let mut state = std::env::var("PLIMSOLL_SEED").map_or(1, |seed| seed.parse::<u64>().unwrap());
-    let (mut met, mut withheld) = (BTreeSet::new(), 0);
+    let (mut met, mut withheld, mut failovers) = (BTreeSet::new(), 0, 0);
     for _ in 0..200 {
         let shape = Shape::choose(&mut state);
-        let step = shape.find_step(&policies);
+        let (step, audited) = shape.find_both_steps(&policies, &shape.build_objects());
+        assert_eq!(audited.command, step.command.clone().unwrap_or_default(), "{shape:?}");
+        assert_eq!(audited.manual, step.values, "{shape:?}");
+        if shape.setup == Setup::Sentinels {
+            shape.follow_failover(&step.values);
+            failovers += 1;
+        }
         let Some(action) = read_action(&step) else { continue };
         let (fate, advice, command) = (shape.follow(action), &step.advice, step.command.as_deref().unwrap_or(""));
         let case = format!("{shape:?}\n{fate:?}, in {:?}: {advice}\n{command}", step.group);
 
         assert_eq!(step.group == StepGroup::DeletesData, fate == Fate::MayBeLost, "{case}");
         assert_eq!(advice.contains("without a restart"), fate == Fate::Untouched, "{case}");
-        if step.group == StepGroup::KeepsData || advice.contains("its data comes back") {
+        assert_eq!(audited.message.contains("without a restart"), fate == Fate::Untouched, "{case}");
+        if step.group == StepGroup::KeepsData
+            || advice.contains("its data comes back")
+            || audited.message.contains("data comes back")
+        {
             assert_eq!(fate, Fate::Kept, "{case}");
         }
         if matches!(shape.controller, Controller::StatefulSetOnDelete | Controller::ReplicaSet) {
@@ -336,8 +409,50 @@ fn each_printed_step_does_what_its_forecast_says() {
         }
     }
     assert!(withheld > 0, "no deletion would have shared a folder");
+    assert!(failovers > 0, "no servers were under Sentinels");
     for action in [Action::ChangeTemplate, Action::DeletePods] {
         assert!(met.contains(&(action, Fate::Kept)) && met.contains(&(action, Fate::MayBeLost)), "{met:?}");
+    }
+}
+
+#[test]
+fn both_commands_name_the_step_of_each_kind_of_server() {
+    let plain = Shape {
+        controller: Controller::StatefulSet,
+        volume: Volume::Claim,
+        saving: Saving::AppendOnly,
+        setup: Setup::Single,
+        owner: Owner::User,
+    };
+    let from_argo =
+        json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": "shop:apps/StatefulSet:shop/a"}}});
+    for (shape, change, first) in [
+        (plain, json!({}), "kubectl rollout restart sts/a -n shop && kubectl rollout status sts/a -n shop"),
+        (plain, from_argo, "plimsoll fix . --workload shop/a --memory 128Mi"),
+        (Shape { setup: Setup::Sentinels, ..plain }, json!({}), "kubectl patch sts/a -n shop"),
+        (
+            Shape { controller: Controller::DeploymentRecreate, ..plain },
+            json!({"spec": {"paused": true}}),
+            "spec.paused is true",
+        ),
+        (Shape { owner: Owner::OpsTree, ..plain }, json!({}), "plimsoll fix . --workload shop/a --memory 128Mi"),
+        (
+            Shape { owner: Owner::OpsTreeWithMaxmemory, ..plain },
+            json!({}),
+            "kubectl patch redis.redis.redis.opstreelabs.in/a",
+        ),
+    ] {
+        let mut objects = shape.build_objects();
+        json_patch::merge(&mut objects[0], &change);
+        let (step, audited) = shape.find_both_steps(&policies("bounded"), &objects);
+        let lines: Vec<String> = step.command.into_iter().chain(step.values).collect();
+        assert!(
+            lines.first().unwrap_or(&step.advice).starts_with(first),
+            "{shape:?} {change}: {} {lines:?}",
+            step.advice
+        );
+        assert!(audited.message.contains(&step.advice), "{}\n{}", audited.message, step.advice);
+        assert_eq!(audited.list_lines().collect::<Vec<_>>(), lines);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests of the adoption decisions, with made-up `INFO` values. `tests/it/node/adopt` tests them on real servers.
 
+mod audited;
 mod first_limits;
 mod forecasts;
 mod peaks;
@@ -243,7 +244,7 @@ fn defers_to_the_rollout_if_a_server_refuses_config() {
         (entry.decision.step, entry.list_server_index_and_maxmemory_to_set_now(ApplyTiming::Now)),
         (AdoptionStep::AdoptAtRollout, vec![])
     );
-    entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("no webhook");
+    entry.subject.rollout.outlook = MaxmemoryAfterRollout::Lost("no webhook".to_owned());
     entry.update_decision();
     assert_not_adopted(&entry, AdoptionStep::NeedsManualConfiguration, "set `maxmemory 96mb`");
 }

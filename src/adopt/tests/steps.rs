@@ -91,7 +91,7 @@ fn a_stuck_pod_is_named_instead_of_a_wait() {
     entry.stuck_pod = Some(StuckPod { name: "a-0".to_owned(), reason: "Unschedulable" });
     let step = find_step(&entry);
     assert!(step.advice.contains("is stuck") && step.advice.contains("Unschedulable"), "{}", step.advice);
-    assert_eq!(step.command.unwrap(), "kubectl describe pod/a-0 -n shop");
+    assert_eq!(step.command.unwrap(), "kubectl describe pod a-0 -n shop");
 }
 
 fn list_steps_under_sentinels(strategy: Value) -> Vec<String> {
@@ -113,7 +113,7 @@ fn under_sentinels_a_second_run_recalls_the_update_strategy() {
 #[test]
 fn under_sentinels_the_master_is_replaced_last() {
     let lines = list_steps_under_sentinels(json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 1}}));
-    let order = ["OnDelete", "rollout restart", "delete pod/a-1", "FAILOVER", "delete pod/a-0", "RollingUpdate"]
+    let order = ["OnDelete", "rollout restart", "delete pod a-1", "FAILOVER", "delete pod a-0", "RollingUpdate"]
         .map(|words| lines.iter().position(|line| line.contains(words)).unwrap());
     assert!(order.is_sorted() && lines.last().unwrap().contains(r#"{"partition":1}"#), "{lines:?}");
 }
@@ -168,4 +168,40 @@ fn a_held_master_is_named_wherever_its_maxmemory_is() {
         assert!(step.advice.contains("spec.redis.disableMasterRollout is true"), "{field}: {}", step.advice);
         assert!(step.command.is_none_or(|command| command.contains(r#""disableMasterRollout":false"#)));
     }
+}
+
+#[test]
+fn no_rollout_is_printed_whose_dry_run_lacks_the_planned_limit() {
+    let unlimited = |maxmemory| QueriedServer { limit: None, ..with_maxmemory(10, maxmemory) };
+    let mut entry = plan_under(&policies("bounded"), &stateful_set_with("resources", json!({})), unlimited(0));
+    entry.subject.rollout.lacks_limit = true;
+    entry.subject.rollout.warning = Some("its Pod a-0 could not be read".to_owned());
+    let step = find_step(&after_apply(entry, vec![unlimited(238)]));
+    assert!(
+        step.advice.contains("\"its Pod a-0 could not be read\"; write maxmemory 238mb with a memory limit"),
+        "{}",
+        step.advice
+    );
+    assert!(step.command.unwrap().starts_with("plimsoll fix ."));
+}
+
+#[test]
+fn a_server_without_a_limit_is_not_bounded() {
+    let mut object = stateful_set_with("args", json!(["--maxmemory", "50mb"]));
+    object["spec"]["template"]["spec"]["containers"][0]["resources"] = json!({});
+    let small = || QueriedServer { limit: None, ..with_maxmemory(10, 50) };
+    let mut entry = plan_under(&policies("bounded"), &object, small());
+    entry.subject.rollout.outlook = super::MaxmemoryAfterRollout::AlreadyConfigured;
+    let entry = after_apply(entry, vec![small()]);
+    assert_eq!((entry.progress(), entry.count_servers().bounded_for_good), (Progress::AwaitsRollout, 0));
+    assert!(find_step(&entry).command.unwrap().starts_with("kubectl rollout restart"));
+}
+
+#[test]
+fn the_step_is_the_values_where_fix_has_no_place_for_them() {
+    let mut object = stateful_set_with("args", json!(["/unseen/redis.conf"]));
+    object["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "shop"});
+    let step = find_step(&adopted(&object));
+    assert!(step.advice.contains("commit maxmemory 55mb with a memory limit and request of 128Mi"), "{}", step.advice);
+    assert_eq!(step.command, None);
 }

@@ -30,8 +30,16 @@ pub(super) fn choose_next_steps(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
-    let mut failures: Vec<Vec<AuditNextStep>> =
-        workloads.iter().map(|workload| workload.list_steps_for_current_failures(commands)).collect();
+    let (mut failures, mut recovered) = (Vec::new(), Vec::new());
+    for workload in workloads {
+        let (assessment, steps) = (workload.assessment, workload.list_steps_for_current_failures(commands));
+        let mut current = assessment.incidents.iter().filter(|incident| incident.is_current);
+        if assessment.is_failing || !current.all(Incident::has_recovered) {
+            failures.push(steps);
+        } else if !assessment.has_lost_bound {
+            recovered.push((assessment.risk, steps));
+        }
+    }
     // One workload's alternatives must not crowd out another's outage.
     if failures.iter().map(Vec::len).sum::<usize>() > MAX_STEPS {
         for steps in &mut failures {
@@ -50,10 +58,13 @@ pub(super) fn choose_next_steps(
         workloads.iter().filter_map(|workload| workload.find_step_for_exposed_server(commands)).collect();
     let fatal: Vec<AuditNextStep> =
         workloads.iter().filter_map(|workload| workload.find_step_for_fatal_finding(commands)).collect();
-    let tiers = [dying, fatal, open, list_steps_to_prevent_oom_kills(workloads, commands)];
-    let mut later_tiers = tiers.iter().filter(|tier| !tier.is_empty()).count();
+    let (again, once): (Vec<_>, Vec<_>) = recovered.into_iter().partition(|(risk, _)| *risk == WorkloadRisk::Dying);
+    let [again, once] = [again, once].map(|group| group.into_iter().flat_map(|(_, steps)| steps).collect::<Vec<_>>());
+    let lost = Vec::from_iter(find_step_for_lost_bounds(workloads, commands));
+    let tiers = [dying, lost, again, fatal, open, list_steps_to_prevent_oom_kills(workloads, commands), once];
+    let mut later_tiers = tiers.iter().filter(|tier| !tier.is_empty()).count().min(MAX_STEPS);
     let mut steps = Vec::new();
-    for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()) {
+    for mut tier in tiers.into_iter().filter(|tier| !tier.is_empty()).take(MAX_STEPS) {
         // One slot is reserved for each later tier of steps, so that every kind of risk gets a step.
         later_tiers -= 1;
         let capacity = MAX_STEPS.saturating_sub(steps.len() + later_tiers).min(tier.len());
@@ -171,7 +182,8 @@ impl TriagedWorkload<'_> {
             Some(cure) => (describe_recovery(cure, commands), commands.format_actions_as_shell_line(&cure.actions)),
             None => self.choose_advice_and_command(incident, commands),
         };
-        let risk = if incident.is_outage_or_recent_crash() { WorkloadRisk::Dying } else { WorkloadRisk::Endangered };
+        let is_dying = incident.is_outage_or_recent_crash() && self.assessment.risk == WorkloadRisk::Dying;
+        let risk = if is_dying { WorkloadRisk::Dying } else { WorkloadRisk::Endangered };
         let rolls_out = incident.recovery.as_ref().is_some_and(|cure| cure.rolls_out() && cure.data_loss.is_none());
         let restart = self.situation().and_then(|server| server.restart.as_ref()).filter(|_| rolls_out);
         let restart =
@@ -307,6 +319,24 @@ fn format_message_with_fix(finding: &Finding) -> String {
     finding.advice().map_or_else(|| finding.message(), |advice| format!("{}; {advice}", finding.message()))
 }
 
+/// Returns one step for all workloads that run, and have lost the maxmemory that `adopt` set.
+fn find_step_for_lost_bounds(
+    workloads: &[TriagedWorkload],
+    commands: &SuggestedCommandBuilder,
+) -> Option<AuditNextStep> {
+    let mut lost = workloads.to_vec();
+    lost.retain(|workload| workload.assessment.has_lost_bound && !workload.assessment.is_failing);
+    let subject = match lost.as_slice() {
+        [] => return None,
+        [only] => format!("{} has lost its", only.checked.display_name()),
+        all => format!("{} workloads have lost their", all.len()),
+    };
+    let message = format!("{subject} maxmemory; set it again without a restart. The command asks first");
+    let objects: Vec<&ObjectRef> = lost.iter().map(TriagedWorkload::object_ref).collect();
+    let command = commands.format_adopt_command(&lost, AdoptAction::SetNow);
+    Some(new_step_for_workloads(WorkloadRisk::WillDie, message, command, &objects))
+}
+
 /// Returns the steps for servers that will be OOM-killed: one shared step for all workloads without a maxmemory, then
 /// one for each other workload, nearly full ones first.
 fn list_steps_to_prevent_oom_kills(
@@ -315,7 +345,10 @@ fn list_steps_to_prevent_oom_kills(
 ) -> Vec<AuditNextStep> {
     let (mut steps, mut others) = (Vec::new(), Vec::new());
     let mut unbounded = Vec::new();
-    for workload in workloads.iter().filter(|workload| workload.assessment.risk != WorkloadRisk::Dying) {
+    for workload in workloads
+        .iter()
+        .filter(|workload| workload.assessment.risk != WorkloadRisk::Dying && !workload.assessment.has_lost_bound)
+    {
         let RiskAssessment { growth, memory_problem: memory, memory_usage_percent: fill, .. } = workload.assessment;
         let command = match growth {
             DataGrowthOutlook::Bounded | DataGrowthOutlook::BoundedUntilRestart(_) => continue,

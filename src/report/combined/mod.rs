@@ -12,6 +12,7 @@ use super::summary::{
 };
 use super::tally::{DisplayedFindingCounts, FindingCounter};
 use super::{BySeverity, GroupBy, RunSettings, SavedReport};
+use crate::next::ServerCount;
 
 /// Stands for an unknown context, so that a pasted command fails instead of reaching another cluster.
 const UNKNOWN_CONTEXT: &str = "CONTEXT";
@@ -105,6 +106,12 @@ impl<'a> SummarisedReport<'a> {
         notes.extend(list_undercount_warnings(settings, summary.unknown).into_iter().map(str::to_owned));
         notes
     }
+}
+
+/// Returns `None` unless each report has counted its servers, and there are some.
+pub(super) fn sum_servers<'a>(reports: impl IntoIterator<Item = &'a SavedReport>) -> Option<ServerCount> {
+    let sum: Option<ServerCount> = reports.into_iter().map(|report| report.sections.audit.as_ref()?.servers).sum();
+    sum.filter(|count| count.total > 0)
 }
 
 /// Adds up the workloads of `reports` by concern.

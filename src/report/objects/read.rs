@@ -171,6 +171,7 @@ fn compute_fingerprint(rule: &str, workload: &ObjectRef) -> String {
 /// Builds the entry for a workload of which only the findings are known, and not its containers or memory.
 fn build_placeholder_workload(object: ObjectRef) -> SavedWorkload {
     let server = SavedServer {
+        unlimited: false,
         container: "(not in the report)".to_owned(),
         request_bytes: None,
         limit_bytes: None,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::ServerSetVerdict;
 use crate::kubernetes::ObjectRef;
+use crate::next::ServerCount;
 use crate::report::RunReport;
 use crate::report::triage::{
     AuditNextStep, DataGrowthOutlook, Incident, WorkloadRisk, find_server_memory_limit,
@@ -21,6 +22,9 @@ pub(crate) struct SavedAudit {
     /// The rules that `--rule` selected. The report omits the findings of all other rules.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) rules: Vec<String>,
+    /// The sum over `risks`; `None` in a report from before 0.13.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::report) servers: Option<ServerCount>,
     /// The risk of each workload, in the report's order, which has the worst workload first.
     pub(in crate::report) risks: Vec<SavedRisk>,
     pub(in crate::report) incidents: Vec<Incident>,
@@ -42,6 +46,8 @@ pub(in crate::report) struct SavedRisk {
     /// True if `adopt` has bounded the running servers, and the next rollout makes that permanent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(in crate::report) adopted: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::report) servers: Option<ServerCount>,
     /// A sentence that describes the workload's memory problem; `None` if there is no such problem.
     pub(in crate::report) memory: Option<String>,
 }
@@ -79,6 +85,7 @@ impl SavedAudit {
             cluster: report.cluster.clone(),
             namespace: report.namespace.clone(),
             rules: report.triage.as_ref()?.rules.clone(),
+            servers: None,
             risks: Vec::new(),
             incidents: Vec::new(),
             verdicts: Vec::new(),
@@ -114,9 +121,15 @@ impl SavedAudit {
                     _ => OutgrowsMemory::Now,
                 },
                 adopted: assessed.is_adopted,
+                servers: Some(assessed.count_servers()),
                 memory: Some(assessed.memory_problem.clone()).filter(|memory| !memory.is_empty()),
             });
         }
+        saved.sum_servers();
         Some(saved)
+    }
+
+    pub(super) fn sum_servers(&mut self) {
+        self.servers = self.risks.iter().map(|risk| risk.servers).sum();
     }
 }

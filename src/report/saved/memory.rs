@@ -24,6 +24,9 @@ pub(crate) struct SavedServer {
     pub(crate) peak: Option<SavedPeak>,
     /// The missing input that is needed to determine the limit or maxmemory; `None` if both are known.
     pub(crate) needs: Option<String>,
+    /// True if only the maxmemory is unknown, and the server has no limit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unlimited: bool,
 }
 
 /// The place in a Kubernetes object that sets a value.
@@ -109,7 +112,8 @@ impl SavedServer {
             maxmemory_bytes: bytes,
             maxmemory_origin: if bytes == self.maxmemory_bytes { self.maxmemory_origin.clone() } else { Some(origin) },
             peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes, writes)),
-            needs: if limit_bytes.is_none() { self.needs.clone() } else { None },
+            needs: if limit_bytes.is_none() && !self.unlimited { self.needs.clone() } else { None },
+            unlimited: false,
             ..self.clone()
         })
     }
@@ -131,6 +135,7 @@ impl SavedServer {
             maxmemory_origin: maxmemory.value().map(|setting| SavedOrigin::new(&setting.origin)),
             peak: bytes.map(|bytes| SavedPeak::new(workload, server, bytes, writes)),
             needs: needs.map(ToString::to_string),
+            unlimited: needs.is_some() && memory.most_bytes().is_none() && unseen.is_none(),
         }
     }
 

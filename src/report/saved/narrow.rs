@@ -168,6 +168,7 @@ fn retain_selected_audit_entries(
     should_keep: &dyn Fn(&ObjectRef) -> bool,
 ) {
     audit.risks.retain(|risk| should_keep(&risk.workload));
+    audit.sum_servers();
     audit.incidents.retain(|incident| should_keep(&incident.workload));
     audit.running_servers.retain(|server| should_keep(&server.workload));
     let mut by_name: HashMap<(&str, &str), Vec<&SavedWorkload>> = HashMap::new();

@@ -7,6 +7,7 @@ use anstyle::{AnsiColor, Style};
 use crate::command::kubectl_short_kind;
 use crate::diagnosis::{ServerSetVerdict, ServingState};
 use crate::kubernetes::to_printable_line;
+use crate::next::ServerCount;
 use crate::policy::Action;
 use crate::report::page::{BOLD, DIM, Page, format_count_with_noun, wrap_with_indent};
 use crate::report::summary::{Concern, list_workload_concerns};
@@ -97,9 +98,8 @@ impl RunReport {
 
     /// Returns true if `finding` caused an outage, and a next step can end that outage without the finding's fix.
     pub(super) fn has_recovery_step_for_outage_caused_by(&self, finding: &Finding) -> bool {
-        // Workloads are sorted by risk, so all those with the risk `Dying` come first.
-        let dying =
-            self.list_workloads_with_risk().take_while(|(_, assessment)| assessment.risk == WorkloadRisk::Dying);
+        // The failing workloads come first.
+        let dying = self.list_workloads_with_risk().take_while(|(_, assessment)| assessment.is_failing);
         let incidents = dying.flat_map(|(_, assessment)| &assessment.incidents);
         let recoverable = incidents.filter(|incident| {
             incident.is_down && incident.recovery.is_some() && incident.workload == finding.workload
@@ -115,6 +115,11 @@ impl RunReport {
 }
 
 impl Page<'_> {
+    pub(super) fn write_server_count(&mut self, report: &RunReport) -> io::Result<()> {
+        let count: ServerCount = report.list_workloads_with_risk().map(|(_, risk)| risk.count_servers()).sum();
+        if count.total == 0 { Ok(()) } else { writeln!(self.out, "{BOLD}{count}{BOLD:#}\n") }
+    }
+
     /// Writes the section "What has happened", which lists the incidents of each workload.
     pub(super) fn write_incidents(&mut self, report: &RunReport, is_collapsed: bool) -> io::Result<()> {
         let mut affected =

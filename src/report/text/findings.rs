@@ -46,6 +46,7 @@ impl RunReport {
         if let Some(comparison) = &self.comparison {
             page.write_change_summary(comparison)?;
         }
+        page.write_server_count(self)?;
         if self.has_workload_table() {
             page.write_workload_table(self)?;
         }

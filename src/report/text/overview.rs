@@ -6,6 +6,7 @@ use std::io;
 use comfy_table::{Table, presets};
 
 use crate::kubernetes::to_printable_line;
+use crate::report::combined::sum_servers;
 use crate::report::format::ToText;
 use crate::report::groups::group;
 use crate::report::overview::Overview;
@@ -37,6 +38,9 @@ impl ToText for Overview<'_> {
         let selection = &self.report.sections.selection;
         if !selection.is_empty() {
             page.write_wrapped(&format!("only {}", selection.join("; ")), 0)?;
+        }
+        if let Some(count) = sum_servers([self.report]) {
+            page.write_wrapped(&count.to_string(), 0)?;
         }
         let mut summaries = summarise_workloads(self.report);
         summaries.sort_by_cached_key(WorkloadSummary::risk_level);

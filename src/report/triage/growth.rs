@@ -8,7 +8,7 @@ use crate::report::{CheckedWorkload, Headroom};
 use crate::rules::maxmemory::headroom::memory_needed_without_fork;
 use crate::rules::maxmemory::size::{self, MAXMEMORY};
 use crate::rules::{self, Harm, Severity, has_no_maxmemory};
-use crate::workload::{FactName, LiveServer, Role, Workload};
+use crate::workload::{Container, FactName, LiveServer, Role, Workload};
 
 impl DataGrowthOutlook {
     pub(super) fn for_workload(checked: &CheckedWorkload, history: &WorkloadHistory) -> Self {
@@ -26,11 +26,20 @@ impl DataGrowthOutlook {
         // No rollout writes the value into an operator's template, so its Pods decide.
         let has_start_values =
             late_start.is_some() && !starts_unbounded && history.adoption == AdoptionState::MaxmemorySet;
+        // What `adopt` has measured stands for a configuration that can't be read, until the servers say otherwise.
+        let was_measured_without = workload.servers().any(has_unknown_maxmemory)
+            && match history.adoption {
+                AdoptionState::MaxmemorySet => true,
+                AdoptionState::Lost => workload.live.is_empty(),
+                AdoptionState::None | AdoptionState::Annotated => false,
+            };
         let declared = match checked.worst_memory_headroom() {
             _ if history.lowered_limit.as_ref().is_some_and(|lowered| lowered.is_below_adopted_maxmemory) => {
                 Self::MaxmemoryTooLarge
             }
-            _ if workload.servers().any(has_no_maxmemory) && !has_start_values => Self::Unbounded,
+            _ if (workload.servers().any(has_no_maxmemory) || was_measured_without) && !has_start_values => {
+                Self::Unbounded
+            }
             _ if incidents
                 .iter()
                 .any(|incident| incident.is_kind_with_pods_lacking_maxmemory(IncidentKind::WithoutPlan)) =>
@@ -93,15 +102,20 @@ impl DataGrowthOutlook {
             Self::OldPodsUnbounded => "Pods of an older revision have no maxmemory".to_owned(),
             Self::PodsStartUnbounded => "its Pods start without maxmemory, and may still have none".to_owned(),
             Self::PodsMissedPlan => "Pods started without the maxmemory of their plan".to_owned(),
-            Self::RunningServerAtRisk
-                if list_servers_reporting_maxmemory(workload)
-                    .any(|server| server.answers.info.number(MAXMEMORY) == Some(0)) =>
-            {
+            Self::RunningServerAtRisk if has_server_without_maxmemory(workload) => {
                 "a running server has no maxmemory".to_owned()
             }
             Self::RunningServerAtRisk => "a running server is near its memory limit".to_owned(),
         }
     }
+}
+
+pub(super) fn has_server_without_maxmemory(workload: &Workload) -> bool {
+    list_servers_reporting_maxmemory(workload).any(|server| server.answers.info.number(MAXMEMORY) == Some(0))
+}
+
+pub(super) fn has_unknown_maxmemory(server: &Container) -> bool {
+    server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some())
 }
 
 /// Lists the running servers that reported a maxmemory in `INFO`, which excludes Sentinels.

@@ -30,6 +30,8 @@ pub(crate) enum AdoptionState {
     None,
     /// The workload has the annotation `plimsoll.dev/adopt`.
     Annotated,
+    /// A restart has taken the maxmemory that `adopt --now` set.
+    Lost,
     /// Each running server has the maxmemory of `adopt --now`, or was started with one.
     MaxmemorySet,
 }
@@ -204,11 +206,17 @@ impl Incident {
         }
     }
 
-    /// Returns true if this incident gives its workload the risk `Dying`. A mere lack of some ready Pods does not.
+    /// Returns true for an outage, or for a container that ended within a day. A mere lack of some ready Pods is neither.
     pub(crate) fn is_outage_or_recent_crash(&self) -> bool {
         let still_serves =
             matches!(self.kind, IncidentKind::NotReady | IncidentKind::Degraded | IncidentKind::WithoutMaxmemory);
         self.is_down || (self.is_current && !still_serves)
+    }
+
+    /// Returns true for a container that ended, and runs again.
+    pub(crate) fn has_recovered(&self) -> bool {
+        !self.is_down
+            && matches!(self.kind, IncidentKind::OomKilled | IncidentKind::ProbeKilled | IncidentKind::Crashed)
     }
 
     pub(crate) fn is_current_oom_kill(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::engine::LateStart;
-use crate::next::{Bound, MemoryShortage, Situation};
+use crate::next::{Bound, MemoryShortage, ServerCount, Situation};
 
 /// Amounts are in bytes.
 #[derive(Debug, Default)]
@@ -24,6 +24,8 @@ pub(crate) struct MemoryPlan {
     pub(crate) overriding_maxmemory: Option<u64>,
     /// `None` unless the workload is an operator's, and its Pods have no maxmemory of their own.
     pub(crate) late_start: Option<LateStart>,
+    /// The servers that are bounded for good, as far as their template and their answers show.
+    pub(crate) servers: ServerCount,
     pub(crate) more_memory: Option<MoreMemory>,
     pub(crate) shortage: Option<MemoryShortage>,
 }

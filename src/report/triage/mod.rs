@@ -41,7 +41,11 @@ impl RunReport {
             let rollout =
                 admitted.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
             let gets_limit = rollout.is_some_and(|rollout| rollout.patched.iter().any(|rule| adds_limit(rule)));
-            let rollout = rollout.filter(|rollout| rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule)));
+            let rollout = rollout.filter(|rollout| {
+                // Over a configuration that can't be read, the adopted value is written without a rule.
+                history.memory_plan.overriding_maxmemory.is_some()
+                    || rollout.patched.iter().any(|rule| rule_adds_maxmemory(rule))
+            });
             let assessment = RiskAssessment { gets_limit, ..RiskAssessment::new(&checked, history, rollout.is_some()) };
             if matches!(assessment.growth, DataGrowthOutlook::BoundedUntilRestart(_)) {
                 checked.adopted_maxmemory.clone_from(&assessment.memory_plan.adopted_maxmemory);

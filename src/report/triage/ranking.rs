@@ -25,7 +25,7 @@ pub(crate) struct Triage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum WorkloadRisk {
-    /// No Pod is ready, a container is down or was killed within a day, or a server refuses commands.
+    /// No Pod is ready, a container is down or keeps ending, or a server refuses commands.
     Dying,
     /// The server is reachable from outside the cluster without a password.
     Open,
@@ -46,8 +46,13 @@ pub(crate) enum WorkloadRisk {
 
 /// The risk of a workload with its reasons.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct RiskAssessment {
     pub(crate) risk: WorkloadRisk,
+    /// True if it fails at this moment, and has not merely done so.
+    pub(crate) is_failing: bool,
+    /// True if an adopted server runs without its maxmemory.
+    pub(crate) has_lost_bound: bool,
     pub(crate) incidents: Vec<Incident>,
     pub(crate) verdict: Option<ServerSetVerdict>,
     pub(crate) growth: DataGrowthOutlook,

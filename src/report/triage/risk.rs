@@ -3,10 +3,13 @@
 use std::cmp::Reverse;
 
 use super::causes::{find_high_severity_finding, find_likely_cause, list_unsuppressed_known_findings};
-use super::growth::highest_memory_usage_percent_if_at_least_half;
+use super::growth::{
+    has_server_without_maxmemory, has_unknown_maxmemory, highest_memory_usage_percent_if_at_least_half,
+};
 use super::incident::{AdoptionState, Incident, IncidentKind, WorkloadHistory, is_outage};
 use super::ranking::{DataGrowthOutlook, RiskAssessment, WorkloadRisk};
 use crate::diagnosis::Diagnosis;
+use crate::next::ServerCount;
 use crate::report::CheckedWorkload;
 use crate::rules::{self, Harm, Severity};
 
@@ -26,16 +29,28 @@ impl WorkloadRisk {
     }
 }
 
+/// A container that has ended this often in each Pod did not end by chance.
+const REPEATED_RESTARTS: u64 = 3;
+
+/// Returns true if a workload fails at this moment.
+fn is_failing(checked: &CheckedWorkload, incidents: &[Incident]) -> bool {
+    incidents.iter().any(|incident| incident.is_outage_or_recent_crash() && !incident.has_recovered())
+        || find_high_severity_finding(checked, Harm::Outage).is_some()
+}
+
+/// Returns true for a container that runs again, but keeps ending, or will be OOMKilled as it was.
+fn will_end_again(incident: &Incident, growth: DataGrowthOutlook) -> bool {
+    let is_repeated = incident.restarts >= REPEATED_RESTARTS * incident.pods.len().max(1) as u64;
+    incident.is_outage_or_recent_crash()
+        && (is_repeated || (incident.is_current_oom_kill() && growth.leads_to_oom_kill()))
+}
+
 fn choose_risk(checked: &CheckedWorkload, incidents: &[Incident], growth: DataGrowthOutlook) -> WorkloadRisk {
     let workload = &checked.workload;
     let is_unseen = (workload.redis_containers().next().is_none() && !workload.is_dragonfly())
         || (workload.is_dragonfly() && !workload.unknown.is_empty())
-        || workload
-            .servers()
-            .any(|server| server.config.as_ref().is_none_or(|config| config.maxmemory.needs().is_some()));
-    if incidents.iter().any(Incident::is_outage_or_recent_crash)
-        || find_high_severity_finding(checked, Harm::Outage).is_some()
-    {
+        || workload.servers().any(has_unknown_maxmemory);
+    if is_failing(checked, incidents) || incidents.iter().any(|incident| will_end_again(incident, growth)) {
         WorkloadRisk::Dying
     } else if workload.replicas.value() == Some(&0) {
         WorkloadRisk::Idle
@@ -85,7 +100,17 @@ impl RiskAssessment {
         let risk = choose_risk(checked, &incidents, growth).raise_for_high_severity_findings(
             list_unsuppressed_known_findings(checked).map(|finding| (finding.rule.as_str(), finding.severity)),
         );
+        let has_lost_bound = match growth {
+            DataGrowthOutlook::Unbounded => adoption == AdoptionState::Lost,
+            DataGrowthOutlook::RunningServerAtRisk => {
+                adoption != AdoptionState::None && has_server_without_maxmemory(workload)
+            }
+            _ => false,
+        };
         let mut memory = growth.describe_memory_problem(workload, memory_plan.shortage);
+        if has_lost_bound && adoption == AdoptionState::Lost {
+            memory = format!("{memory}, since a restart has taken the value that `plimsoll adopt` set");
+        }
         if let Some(fill) = fill
             && growth.leads_to_oom_kill()
         {
@@ -103,6 +128,8 @@ impl RiskAssessment {
             memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
         }
         Self {
+            is_failing: is_failing(checked, &incidents),
+            has_lost_bound,
             risk,
             incidents,
             verdict,
@@ -118,6 +145,12 @@ impl RiskAssessment {
         }
     }
 
+    pub(in crate::report) fn count_servers(&self) -> ServerCount {
+        let servers = self.memory_plan.servers;
+        let is_filling = self.growth == DataGrowthOutlook::RunningServerAtRisk;
+        if self.growth == DataGrowthOutlook::Bounded || is_filling { servers } else { servers.with_none_bounded() }
+    }
+
     fn has_not_serving_incident(&self) -> bool {
         self.incidents.iter().any(|incident| incident.kind == IncidentKind::NotServing)
     }
@@ -130,13 +163,15 @@ impl RiskAssessment {
     /// Returns a sort key that is lowest for the most urgent workload.
     pub(super) fn most_urgent_first_sort_key(&self, checked: &CheckedWorkload) -> impl Ord + use<> {
         let is_fatal = self.risk == WorkloadRisk::Dying
-            || self.incidents.iter().any(|incident| incident.is_current)
+            || self.incidents.iter().any(|incident| incident.is_current && !incident.has_recovered())
             || (self.risk != WorkloadRisk::Idle && checked.find_fatal_finding().is_some());
         let is_down = self.incidents.iter().any(|incident| incident.is_down);
         let was_oom_killed = self.incidents.iter().any(|incident| incident.kind == IncidentKind::OomKilled);
         let restarts = self.incidents.iter().map(|incident| incident.restarts).max();
         let fill = self.memory_usage_percent.filter(|_| self.growth.leads_to_oom_kill());
         (
+            !self.is_failing,
+            self.is_failing || !self.has_lost_bound,
             !is_fatal,
             self.risk,
             Reverse((self.has_not_serving_incident(), is_down, was_oom_killed, fill, restarts, self.finding_counts)),

@@ -86,6 +86,9 @@ pub(crate) struct SetMaxmemory {
     /// The server's `run_id`, which changes at each start.
     pub(crate) run: String,
     pub(crate) bytes: u64,
+    /// True from before the change until the server has confirmed it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) pending: bool,
     /// The number of times that the server had rewritten its configuration file when the change was undone. It is set
     /// only if the undo left the maxmemory in that file.
     #[serde(default, skip_serializing_if = "Option::is_none")]

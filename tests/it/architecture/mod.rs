@@ -4,6 +4,7 @@ mod charts;
 mod imports;
 mod sentences;
 mod source;
+mod steps;
 
 use std::collections::BTreeMap;
 use std::fs;

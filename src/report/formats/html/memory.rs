@@ -87,7 +87,7 @@ pub(super) fn format_peak_and_limit(server: &SavedServer) -> String {
     };
     match server.limit_bytes {
         Some(limit) => format!("{peak}, limit {}", format_bytes(limit)),
-        None if server.needs.is_some() => format!("{peak}, limit unknown"),
+        None if server.needs.is_some() && !server.unlimited => format!("{peak}, limit unknown"),
         None => format!("{peak}, no limit"),
     }
 }

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::filters::build_filter_link;
 use super::row::WorkloadRow;
 use super::workload::render_with_inline_code;
-use crate::report::combined::SummarisedReport;
+use crate::report::combined::{SummarisedReport, sum_servers};
 use crate::report::page::format_count_with_noun;
 use crate::report::refusals::{RECREATION_RISK, describe_denied_creation_total, describe_denied_creations_by_rule};
 use crate::report::saved::{
@@ -106,6 +106,7 @@ pub(super) fn render_overview_section(
     let info = counts.info;
     html! {
         section.printed aria-labelledby="overview" {
+            @if let Some(count) = sum_servers(reports.iter().map(|summarised| summarised.report)) { p.count { strong { (count) } } }
             h2 #overview { (format_worst_problem_headline(reports, rows, totals)) }
             @for warning in progress.iter().flat_map(|progress| &progress.warnings) {
                 p.tight { strong { "Warning:" } " " bdi { (warning) } "." }

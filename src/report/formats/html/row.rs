@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
+use super::amount::format_bytes;
 use super::memory::{
     exceeds_limit_only_with_replica_buffer, format_peak_and_limit, label_memory_risk, render_memory_bar,
     scaled_peak_to_limit_ratio,
@@ -134,13 +135,16 @@ impl WorkloadRow<'_> {
                 .audit_results
                 .as_ref()
                 .is_none_or(|audited| audited.risk.outgrows_memory == OutgrowsMemory::Now);
-        // `SavedServer::needs` does not record whether the limit or maxmemory is unknown. If the data can outgrow the
-        // memory, then maxmemory is unset and the limit is the unknown value.
+        let running = standing.audit_results.iter().flat_map(|audited| &audited.servers);
+        let used = running.filter_map(|running| running.used_memory).max();
+        let used = used.map(|bytes| format!("uses {} now; ", format_bytes(bytes))).unwrap_or_default();
+        // If the data can outgrow the memory, then maxmemory is unset.
         if outgrows && server.needs.is_some() && server.maxmemory_bytes.or(server.limit_bytes).is_none() {
             let unbounded = SavedServer { needs: None, ..server.clone() };
-            return html! { (render_memory_bar(&unbounded)) small { "unbounded, limit unknown" } };
+            let limit = if server.unlimited { "no limit" } else { "limit unknown" };
+            return html! { (render_memory_bar(&unbounded)) small { (used) "unbounded, " (limit) } };
         }
-        html! { (render_memory_bar(server)) small { (format_peak_and_limit(server)) } }
+        html! { (render_memory_bar(server)) small { (used) (format_peak_and_limit(server)) } }
     }
 
     /// Renders the workload's risk with the same label as the text format. Only a workload without findings is green.
