@@ -46,7 +46,7 @@ pub(crate) struct FollowUpRun {
 pub(crate) struct FollowUpRuns(pub(super) BTreeMap<DeployedServer, FollowUpRun>);
 
 /// Returns the limit for a server whose data was not measured. The printed check says when to choose another.
-fn propose_first_limit(policies: &Policies) -> u64 {
+pub(super) fn propose_first_limit(policies: &Policies) -> u64 {
     let default_memory = policies.installation_defaults().default_memory_in_force().map(MemorySize::bytes);
     FirstLimit { default_memory, ..FirstLimit::default() }.bytes()
 }

@@ -19,6 +19,8 @@ pub(crate) struct UnwrittenReleaseFixes {
     pub(super) title: String,
     /// The file that defines the Helm release.
     pub(super) file: Arc<str>,
+    /// The rules whose fixes are not written.
+    pub(super) rules: BTreeSet<String>,
     /// Pairs of a rule id and the reason why that rule's fix is not written.
     pub(super) reasons: Vec<(String, String)>,
     /// The Helm values to paste; null if no values would make the fixes.

@@ -49,11 +49,15 @@ fn raise_limit(server: &Situation, reason: Reason) -> Step {
 /// A paused workload or a partition keeps a rollout from its Pods, so the step lifts that hold for a while.
 fn release_held_pods(server: &Situation) -> Option<Step> {
     let hold = server.hold.as_ref()?;
-    let is_patched = server.rollout.is_patched() && server.owner.is_none() && !server.is_component;
-    if !(is_patched || server.rollout == Rollout::Configured) || needs_failover(server) {
+    let gets_values = server.rollout.gets_values() && server.owner.is_none() && !server.is_component;
+    if !(gets_values || server.rollout == Rollout::Configured) || needs_failover(server) {
         return None;
     }
     let (workload, reason) = (&server.deployed, Reason::Held(hold.clone()));
+    // Under a pause the forecast shows no restart, and so nothing of what the release does. No command is known to be safe.
+    if !server.restart_is(|restart| restart.restarts) {
+        return Some(Step { effect: Effect::MayLoseData, ..Step::new(reason, Vec::new()) });
+    }
     let [release, put_back] = hold.list_release_and_return(workload);
     let mut commands = Vec::new();
     if server.is_component {
@@ -63,12 +67,8 @@ fn release_held_pods(server: &Situation) -> Option<Step> {
         // No command can wait for an operator, so the owner puts the hold back.
         commands.push(release);
     } else {
-        commands.extend(is_patched.then(|| Command::Restart(workload.clone())));
+        commands.extend(gets_values.then(|| Command::Restart(workload.clone())));
         commands.extend([release, Command::AwaitRollout(workload.clone()), put_back]);
-    }
-    // The forecast is of a rollout under the hold, which may replace no Pod at all.
-    if !server.restart_is(|restart| restart.restarts) {
-        return Some(Step { effect: Effect::MayLoseData, ..Step::new(reason, Vec::new()) });
     }
     if server.owner.is_some() || !server.restart_is(RedisChange::is_plain_restart) {
         commands.clear();
@@ -136,7 +136,7 @@ fn fail_over_under_sentinels(server: &Situation) -> Option<Step> {
         Command::Patch(workload.clone(), json!({"spec": {"updateStrategy": {"type": kind, "rollingUpdate": settings}}}))
     };
     let mut commands = Vec::from_iter((!is_on_delete).then(|| set_strategy("OnDelete", &Value::Null)));
-    commands.extend(server.rollout.is_patched().then(|| Command::Restart(workload.clone())));
+    commands.extend(server.rollout.gets_values().then(|| Command::Restart(workload.clone())));
     for replica in replicas {
         commands.extend([Command::DeletePod, Command::AwaitSync].map(|command| command(server.pod(&replica.pod))));
     }
@@ -166,7 +166,7 @@ fn roll_out(server: &Situation) -> Step {
         _ if workload.group() != "apps" => Vec::new(),
         Some(forecast) if forecast.is_plain_restart() => vec![restart, wait],
         // Under `OnDelete`, this changes only the template.
-        Some(forecast) if !forecast.restarts && server.rollout.is_patched() => {
+        Some(forecast) if !forecast.restarts && server.rollout.gets_values() => {
             Vec::from_iter(matches!(workload.kind.as_str(), "StatefulSet" | "DaemonSet").then_some(restart))
         }
         // Something besides the data would break.
@@ -176,5 +176,8 @@ fn roll_out(server: &Situation) -> Step {
 }
 
 fn find_fix(server: &Situation) -> Option<Command> {
-    Some(Command::Fix(server.files.fix.clone()?, server.bound.limit?))
+    // `fix` holds back what would put two servers on one folder, or leave no master.
+    let is_held = server.restart_is(|restart| restart.shares_folder || restart.may_leave_no_master);
+    let target = server.files.fix.clone().filter(|_| !is_held)?;
+    Some(Command::Fix(target, server.bound.limit?))
 }

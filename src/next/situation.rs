@@ -150,7 +150,7 @@ impl Situation {
 }
 
 impl Rollout {
-    pub(super) fn is_patched(&self) -> bool {
+    pub(super) fn gets_values(&self) -> bool {
         matches!(self, Self::AddsMaxmemory | Self::AddsLimit)
     }
 }

@@ -80,7 +80,10 @@ impl Step {
     }
 
     pub(super) fn for_owner(server: &Situation, reason: Reason, fix: Option<Command>) -> Self {
-        Self { actor: Actor::Owner, ..Self::with_rollout(server, reason, Vec::from_iter(fix)) }
+        let step = Self::with_rollout(server, reason, Vec::from_iter(fix));
+        // The forecast does not show what the end of a pause does.
+        let is_unknown = server.hold.is_some() && step.effect == Effect::NoRestart;
+        Self { actor: Actor::Owner, effect: if is_unknown { Effect::MayLoseData } else { step.effect }, ..step }
     }
 
     /// Returns true for a rollout that needs nothing but its commands.
@@ -120,6 +123,14 @@ impl Step {
             _ if server.needs_only_recreate() => format!(
                 "{advice}. That restarts it. Give it the strategy Recreate first, or two servers share one folder and writes are lost"
             ),
+            Reason::DeployedBy(_) | Reason::RolloutFallsShort(_)
+                if let Some(hold) = server.hold.as_ref().filter(|_| !forecast.restarts) =>
+            {
+                format!("{advice}. {}. That can restart them at once, and lose their data", hold.describe())
+            }
+            Reason::RollOut(_) if !forecast.restarts => {
+                format!("{advice}. The rollout {effect}, so a Pod gets the values only once you delete it")
+            }
             _ => format!("{advice}. The rollout {effect}"),
         }
     }
@@ -129,7 +140,7 @@ impl Step {
         match &self.reason {
             Reason::Obstacle(obstacle) => self.describe_obstacle(obstacle, server),
             Reason::Held(hold) if self.rolls_out => hold.describe(),
-            Reason::Held(hold) => format!("{}. That can restart them at once. Then adopt it again", hold.describe()),
+            Reason::Held(hold) => format!("{}. That can restart them at once, and lose their data. Then adopt it again", hold.describe()),
             Reason::WriteIntoResource { .. } => format!("write {amounts} into its manifest, deploy it, and adopt it again"),
             Reason::AwaitOperator => "its operator has yet to replace its Pods, so wait for that".to_owned(),
             Reason::StartValue(start) => start.describe(),

@@ -23,7 +23,7 @@ impl AuditCommand for LiveAudit<'_> {
 
     fn query_running_servers(&self, workloads: &mut [ManifestWorkload]) -> Result<LiveQueryResults, ()> {
         for server in &self.0.servers {
-            let (mut live, info) = (server.live.clone(), server.info.as_ref().unwrap());
+            let (mut live, info) = (server.live.clone(), server.info.as_ref().map_err(drop)?);
             live.answers.info.insert("maxmemory", info.maxmemory.to_string());
             workloads[0].workload.live.push(live);
         }

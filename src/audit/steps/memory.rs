@@ -20,9 +20,9 @@ pub(super) fn list_steps_to_keep_maxmemory(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
-    // The key is the loss that a restart causes, so the harmless rollouts come first.
+    // The key is the loss that a restart causes.
     let mut rollouts: BTreeMap<Option<String>, Vec<(&TriagedWorkload, Step)>> = BTreeMap::new();
-    let (mut steps, mut others) = (Vec::new(), Vec::new());
+    let (mut steps, mut harmless, mut harmful) = (Vec::new(), Vec::new(), Vec::new());
     for workload in workloads {
         let Some(server) = describe_unfinished_server(workload) else { continue };
         let step = next::choose(&server);
@@ -32,14 +32,20 @@ pub(super) fn list_steps_to_keep_maxmemory(
             let loss = server.restart.as_ref().filter(|_| step.effect != Effect::KeepsData);
             rollouts.entry(loss.map(RedisChange::describe_effect_of_applying)).or_default().push((workload, step));
         } else {
+            let others = if step.effect == Effect::MayLoseData { &mut harmful } else { &mut harmless };
             others.push(lay_out(workload, WorkloadRisk::UntilRestart, step, &server, commands));
         }
     }
+    steps.extend(rollouts.remove(&None).map(|group| join_rollouts(group, None, commands)));
+    steps.extend(harmless);
     steps.extend(rollouts.into_iter().map(|(loss, group)| join_rollouts(group, loss, commands)));
-    steps.extend(others);
+    steps.extend(harmful);
     // The components of one resource share their step.
     steps.dedup_by(|step, earlier| step.workloads == earlier.workloads && step.command == earlier.command);
-    steps.truncate(MAX_STEPS);
+    let omitted = steps.split_off(MAX_STEPS.min(steps.len())).len();
+    if let Some(last) = steps.last_mut().filter(|_| omitted > 0) {
+        last.message = format!("{} (`plimsoll adopt` prints {omitted} more of these steps)", last.message);
+    }
     steps
 }
 
@@ -48,7 +54,9 @@ fn describe_unfinished_server(workload: &TriagedWorkload) -> Option<Situation> {
     let (assessment, model) = (workload.assessment, &workload.checked.workload);
     let mut server = workload.situation()?.clone();
     server.obstacle = assessment.memory_plan.doubt.clone().map(Obstacle::Outdated);
-    let has_limit = model.servers().all(|server| server.memory.most_bytes().is_some());
+    // A LimitRange that was not read may give the limit.
+    let has_limit =
+        model.servers().all(|server| server.memory.most_bytes().is_some() || server.memory.default_unseen.is_some());
     let configured = model.servers().map(|server| Some(server.config.as_ref()?.maxmemory.value()?.value));
     let configured = configured.min().flatten().filter(|bytes| *bytes > 0);
     match assessment.growth {

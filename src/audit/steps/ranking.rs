@@ -329,7 +329,7 @@ fn find_step_for_lost_bounds(
     let subject = match lost.as_slice() {
         [] => return None,
         [only] => format!("{} has lost its", only.checked.display_name()),
-        all => format!("{} workloads have lost their", all.len()),
+        [first, others @ ..] => format!("{} and {} more have lost their", first.checked.display_name(), others.len()),
     };
     let message = format!("{subject} maxmemory; set it again without a restart. The command asks first");
     let objects: Vec<&ObjectRef> = lost.iter().map(TriagedWorkload::object_ref).collect();
@@ -343,12 +343,9 @@ fn list_steps_to_prevent_oom_kills(
     workloads: &[TriagedWorkload],
     commands: &SuggestedCommandBuilder,
 ) -> Vec<AuditNextStep> {
-    let (mut steps, mut others) = (Vec::new(), Vec::new());
-    let mut unbounded = Vec::new();
-    for workload in workloads
-        .iter()
-        .filter(|workload| workload.assessment.risk != WorkloadRisk::Dying && !workload.assessment.has_lost_bound)
-    {
+    let (mut steps, mut others, mut unbounded) = (Vec::new(), Vec::new(), Vec::new());
+    let has_no_step = |one: &RiskAssessment| one.risk != WorkloadRisk::Dying && !one.has_lost_bound;
+    for workload in workloads.iter().filter(|workload| has_no_step(workload.assessment)) {
         let RiskAssessment { growth, memory_problem: memory, memory_usage_percent: fill, .. } = workload.assessment;
         let command = match growth {
             DataGrowthOutlook::Bounded | DataGrowthOutlook::BoundedUntilRestart(_) => continue,

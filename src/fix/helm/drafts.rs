@@ -71,6 +71,13 @@ impl<'a> SourceFileCache<'a> {
                 && canonical_path.ancestors().any(|folder| self.editable_paths.contains(&folder.join("Chart.yaml"))))
     }
 
+    pub(super) fn start_drafts(&self, edited: &[EditedFile]) -> EditedTexts {
+        let read = |file: &EditedFile| {
+            Some((self.read_cached(&file.name)?.canonical_path.clone(), file.new_text.as_str().into()))
+        };
+        EditedTexts(Arc::new(edited.iter().filter_map(read).collect()))
+    }
+
     /// Returns the edited files with their old and new content; `None` if one of them has invalid bytes.
     pub(super) fn list_edited_files(&self, drafts: &EditedTexts) -> Option<Vec<EditedFile>> {
         let mut edited = Vec::new();

@@ -57,10 +57,7 @@ pub(crate) fn fix_releases(
     }
     project.releases.add_hypothetical_releases_of_local_charts();
     let files = SourceFileCache::new(editable_paths);
-    for EditedFile { name, new_text, .. } in edited {
-        let drafts = files.read_cached(name).and_then(|file| progress.drafts.with_file_text(&file, new_text).ok());
-        progress.drafts = drafts.unwrap_or(progress.drafts);
-    }
+    progress.drafts = files.start_drafts(edited);
     let prover = EditVerifier::new(&project.releases, &files, policies, selection);
     let (mut made, searches) =
         search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());
@@ -318,6 +315,7 @@ fn report_unwritten_fixes(
         .filter(|(_, reason)| !is_withheld(reason))
         .map(|(id, reason)| (id.rule.clone(), reason.to_string()))
         .collect();
+    let mut rules: BTreeSet<String> = reasons.iter().map(|(rule, _)| rule.clone()).collect();
     let mut values = Value::Null;
     for fix in list_fixes_for_current_findings(progress, release_index) {
         // No later run finds the maxmemory of a raised limit, so it is always named.
@@ -341,6 +339,7 @@ fn report_unwritten_fixes(
             }
             _ => label.to_owned(),
         };
+        rules.insert(fix.id.rule.clone());
         reasons.push((label, refusal.reason.to_string()));
         for (at, value) in &refusal.values {
             let joined = merge_appended_lines_or_items(find_non_null_value(&values, at), value);
@@ -353,7 +352,7 @@ fn report_unwritten_fixes(
         }
     }
     let (title, file) = (release.title.clone(), Arc::clone(&release.location.file));
-    (!reasons.is_empty()).then_some(UnwrittenReleaseFixes { title, file, reasons, values })
+    (!reasons.is_empty()).then_some(UnwrittenReleaseFixes { title, file, rules, reasons, values })
 }
 
 /// Merges two values for the same key, each of which appends its own lines or items to a common prefix.

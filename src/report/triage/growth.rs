@@ -26,20 +26,11 @@ impl DataGrowthOutlook {
         // No rollout writes the value into an operator's template, so its Pods decide.
         let has_start_values =
             late_start.is_some() && !starts_unbounded && history.adoption == AdoptionState::MaxmemorySet;
-        // What `adopt` has measured stands for a configuration that can't be read, until the servers say otherwise.
-        let was_measured_without = workload.servers().any(has_unknown_maxmemory)
-            && match history.adoption {
-                AdoptionState::MaxmemorySet => true,
-                AdoptionState::Lost => workload.live.is_empty(),
-                AdoptionState::None | AdoptionState::Annotated => false,
-            };
         let declared = match checked.worst_memory_headroom() {
             _ if history.lowered_limit.as_ref().is_some_and(|lowered| lowered.is_below_adopted_maxmemory) => {
                 Self::MaxmemoryTooLarge
             }
-            _ if (workload.servers().any(has_no_maxmemory) || was_measured_without) && !has_start_values => {
-                Self::Unbounded
-            }
+            _ if lacks_maxmemory(workload, history.adoption) && !has_start_values => Self::Unbounded,
             _ if incidents
                 .iter()
                 .any(|incident| incident.is_kind_with_pods_lacking_maxmemory(IncidentKind::WithoutPlan)) =>
@@ -108,6 +99,16 @@ impl DataGrowthOutlook {
             Self::RunningServerAtRisk => "a running server is near its memory limit".to_owned(),
         }
     }
+}
+
+/// What `adopt` has measured stands for a configuration that can't be read, until the servers say otherwise.
+fn lacks_maxmemory(workload: &Workload, adoption: AdoptionState) -> bool {
+    let was_measured_without = match adoption {
+        AdoptionState::MaxmemorySet => true,
+        AdoptionState::Lost => workload.live.is_empty(),
+        AdoptionState::None | AdoptionState::Annotated => false,
+    };
+    workload.servers().any(|server| has_no_maxmemory(server) || (was_measured_without && has_unknown_maxmemory(server)))
 }
 
 pub(super) fn has_server_without_maxmemory(workload: &Workload) -> bool {

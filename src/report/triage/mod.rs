@@ -25,7 +25,7 @@ use crate::diagnosis::ServingState;
 use crate::kubernetes::ObjectRef;
 use crate::report::page::format_count_with_noun;
 use crate::report::{CheckedWorkload, RunReport};
-use crate::rules::{self, Stage, rule_adds_maxmemory};
+use crate::rules::{self, Stage, rule_adds_limit, rule_adds_maxmemory};
 
 impl RunReport {
     /// Sorts the workloads by risk, and keeps only the findings of `rules` unless that is empty. `histories` is in the
@@ -40,7 +40,7 @@ impl RunReport {
             let history = histories.next().unwrap_or_default();
             let rollout =
                 admitted.get(&checked.workload.object).filter(|_| history.memory_plan.is_enforced != Some(false));
-            let gets_limit = rollout.is_some_and(|rollout| rollout.patched.iter().any(|rule| adds_limit(rule)));
+            let gets_limit = rollout.is_some_and(|rollout| rollout.patched.iter().any(|rule| rule_adds_limit(rule)));
             let rollout = rollout.filter(|rollout| {
                 // Over a configuration that can't be read, the adopted value is written without a rule.
                 history.memory_plan.overriding_maxmemory.is_some()
@@ -100,10 +100,6 @@ impl RunReport {
     pub(super) fn list_workloads_with_risk(&self) -> impl Iterator<Item = (&CheckedWorkload, &RiskAssessment)> {
         self.workloads.iter().zip(self.triage.iter().flat_map(|triage| &triage.assessments))
     }
-}
-
-fn adds_limit(rule: &str) -> bool {
-    rules::entry(rule).is_some_and(|entry| entry.info.with_first_limit.is_some())
 }
 
 /// Suppresses the findings on the memory of an adopted workload that its next rollout repairs.

@@ -12,6 +12,7 @@ use crate::diagnosis::Diagnosis;
 use crate::next::ServerCount;
 use crate::report::CheckedWorkload;
 use crate::rules::{self, Harm, Severity};
+use crate::workload::Workload;
 
 impl WorkloadRisk {
     /// Returns this risk, raised if `findings` (rule id and severity) include a high one. Both audits and manifest
@@ -107,27 +108,7 @@ impl RiskAssessment {
             }
             _ => false,
         };
-        let mut memory = growth.describe_memory_problem(workload, memory_plan.shortage);
-        if has_lost_bound && adoption == AdoptionState::Lost {
-            memory = format!("{memory}, since a restart has taken the value that `plimsoll adopt` set");
-        }
-        if let Some(fill) = fill
-            && growth.leads_to_oom_kill()
-        {
-            memory = format!("{memory}; {fill}% of the limit is used");
-        }
-        if let Some(lowered) = lowered_limit.as_ref().filter(|_| growth.leads_to_oom_kill()) {
-            memory = format!("{memory}; {}", lowered.describe());
-        }
-        if is_bounded && memory_plan.late_start.is_some() && memory_plan.adopted_maxmemory.is_empty() {
-            "only the running servers have a maxmemory; a server that restarts runs without, until its operator sends one"
-                .clone_into(&mut memory);
-        } else if is_adopted {
-            memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
-        } else {
-            memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
-        }
-        Self {
+        let mut assessment = Self {
             is_failing: is_failing(checked, &incidents),
             has_lost_bound,
             risk,
@@ -139,10 +120,39 @@ impl RiskAssessment {
             lowered_limit,
             memory_plan,
             memory_usage_percent: fill,
-            memory_problem: memory,
+            memory_problem: String::new(),
             is_shown: true,
             finding_counts: counts,
+        };
+        assessment.memory_problem = assessment.describe_memory(workload, adoption, rollout_adds_maxmemory);
+        assessment
+    }
+
+    fn describe_memory(&self, workload: &Workload, adoption: AdoptionState, rollout_adds_maxmemory: bool) -> String {
+        let Self { growth, has_lost_bound, is_adopted, memory_usage_percent: fill, .. } = *self;
+        let (memory_plan, is_bounded) =
+            (&self.memory_plan, matches!(growth, DataGrowthOutlook::BoundedUntilRestart(_)));
+        let mut memory = growth.describe_memory_problem(workload, memory_plan.shortage);
+        if has_lost_bound && adoption == AdoptionState::Lost {
+            memory = format!("{memory}, since a restart has taken the value that `plimsoll adopt` set");
         }
+        if let Some(fill) = fill
+            && growth.leads_to_oom_kill()
+        {
+            memory = format!("{memory}; {fill}% of the limit is used");
+        }
+        if let Some(lowered) = self.lowered_limit.as_ref().filter(|_| growth.leads_to_oom_kill()) {
+            memory = format!("{memory}; {}", lowered.describe());
+        }
+        if is_bounded && memory_plan.late_start.is_some() && memory_plan.adopted_maxmemory.is_empty() {
+            "only the running servers have a maxmemory; a server that restarts runs without, until its operator sends one"
+                .clone_into(&mut memory);
+        } else if is_adopted {
+            memory.push_str("; a new Pod gets it too, but a container that restarts in an older Pod loses it");
+        } else {
+            memory.push_str(describe_effect_of_restart_on_maxmemory(growth, adoption, rollout_adds_maxmemory));
+        }
+        memory
     }
 
     pub(in crate::report) fn count_servers(&self) -> ServerCount {

@@ -108,7 +108,7 @@ fn reverted_limit_comes_back_and_the_warning_names_both_ways_on() {
     let reverted = send(&api, &first, Some(&raised));
     assert_eq!(memory_of(&reverted.object), memory_of(&raised));
     let warnings = reverted.warnings.join("\n");
-    let raise = warnings.find("kubectl set resources deployment/redis -n shop -c redis --limits=memory=4Gi");
+    let raise = warnings.find("kubectl set resources deploy/redis -n shop -c redis --limits=memory=4Gi");
     let exception = warnings.find("--rule maxmemory-missing --rule memory-limit-missing");
     assert!(raise.is_some() && raise < exception, "{warnings}");
 

@@ -72,7 +72,7 @@ fn roll_out(namespace: &mut Namespace, old: &Value, image: &str) -> (Arc<Value>,
 fn assert_no_limit(namespace: &mut Namespace, old: &Value, reason: &str) -> Arc<Value> {
     let (stored, first) = roll_out(namespace, old, "redis:7.4.11");
     assert_eq!(read_memory(&stored["spec"]["template"]), ["-", "-", "238mb"], "{reason}");
-    let command = "`plimsoll adopt statefulset/cart -n shop --live-secrets --apply --now`";
+    let command = "`plimsoll adopt sts/cart -n shop --live-secrets --apply --now`";
     assert!(first.contains(reason) && first.contains(command), "{first}");
     stored
 }
@@ -149,7 +149,7 @@ fn raised(namespace: &mut Namespace) -> (Value, Arc<Value>) {
 
 #[test]
 fn a_recent_peak_that_fits_admits_a_lower_limit() {
-    let command = "`plimsoll adopt statefulset/cart -n shop --live-secrets --apply`";
+    let command = "`plimsoll adopt sts/cart -n shop --live-secrets --apply`";
     for (time, mib, denial) in
         [(JUST_NOW, 40, None), (AN_HOUR_AGO, 40, Some(command)), (JUST_NOW, 117, Some("peak of 117mb does not fit"))]
     {

@@ -91,8 +91,7 @@ fn config_map_that_drops_the_only_maxmemory_names_adopt_first() {
     for (before, is_lost) in [("maxmemory 100mb", true), ("hz 10", false)] {
         namespace.snapshot = Snapshot::complete(&[Arc::clone(&set), conf(before)]);
         let warnings = namespace.apply(&conf("hz 20"), Some(&conf(before))).1.warnings;
-        let names_adopt =
-            warnings.first().is_some_and(|first| first.contains("`plimsoll adopt statefulset/cart -n shop"));
+        let names_adopt = warnings.first().is_some_and(|first| first.contains("`plimsoll adopt sts/cart -n shop"));
         assert_eq!(names_adopt, is_lost, "{warnings:?}");
     }
 }

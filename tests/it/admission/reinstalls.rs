@@ -129,9 +129,6 @@ fn unbounded_recovery_is_the_first_warning_even_beside_a_patch() {
     release.server()["livenessProbe"] = json!({"exec": {"command": ["redis-cli", "ping"]}});
     let Verdict { warnings, denial, .. } = release.install().1;
     assert_eq!(denial, None);
-    assert!(
-        warnings[0].contains("`plimsoll adopt statefulset/cart -n shop --live-secrets --apply --now`"),
-        "{warnings:#?}"
-    );
+    assert!(warnings[0].contains("`plimsoll adopt sts/cart -n shop --live-secrets --apply --now`"), "{warnings:#?}");
     assert!(warnings[1].starts_with("Plimsoll changed"), "{warnings:#?}");
 }

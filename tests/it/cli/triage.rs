@@ -75,6 +75,8 @@ fn each_incident_kind_has_its_likely_cause_and_next_command() {
     let probe = json!({"tcpSocket": {"port": 6380}, "initialDelaySeconds": 30, "timeoutSeconds": 5});
     let probed = bounded("a").container("livenessProbe", probe);
     let hour = ["2026-03-10T11:00:00Z", NOON];
+    let mut killed_often = restarted("Completed", 0, hour);
+    killed_often["restartCount"] = json!(3);
     let no_image = json!({"restartCount": 0, "state": {"waiting": {"reason": "ImagePullBackOff"}}});
     for (set, status, kind, cause, command) in [
         (
@@ -94,7 +96,7 @@ fn each_incident_kind_has_its_likely_cause_and_next_command() {
         ),
         (
             probed.clone(),
-            restarted("Completed", 0, hour),
+            killed_often,
             "probe-killed",
             "probe-cannot-pass",
             "plimsoll audit sts/a -n shop --rule probe-cannot-pass --from-dump -",
@@ -169,8 +171,8 @@ fn fleet(size: usize) -> Vec<Value> {
 fn audit_text_starts_with_the_table_and_the_incidents() {
     for (size, more) in [(10, &[][..]), (11, &[]), (30, &["--all"])] {
         let out = audit(&fleet(size), more).out;
-        assert!(out.starts_with("RISK"), "{out}");
-        let first: Vec<&str> = out.lines().skip(size + 2).take(4).collect();
+        assert!(out.lines().nth(2).unwrap().starts_with("RISK"), "{out}");
+        let first: Vec<&str> = out.lines().skip(size + 4).take(4).collect();
         assert_eq!(first[..2], ["What has happened", "  StatefulSet shop/wiki"], "{out}");
         assert!(first[2].contains("OOMKilled") && first[3].contains("likely cause: maxmemory-missing"), "{out}");
         let steps: Vec<&str> =

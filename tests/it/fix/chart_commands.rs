@@ -95,6 +95,21 @@ fn a_chart_that_takes_no_edit_gets_the_values_and_no_command() {
 }
 
 #[test]
+fn a_command_names_the_size_if_the_chart_needs_that_for_a_first_limit() {
+    let mut files = build_chart(&format!("        - name: redis\n          image: redis:7.4.1\n{LIMIT_IN_VALUES}"));
+    files[1].1 = "resources: {}\n".to_owned();
+    let Some(repository) = open(&files) else { return };
+    let said = repository.plimsoll("fix .").out;
+    let command = list_commands(&said).into_iter().find(|command| command.contains("--workload")).unwrap();
+    let written = run_printed(&repository, command).out;
+    assert!(
+        repository.check(". -o json").json()["workloads"][0]["servers"][0]["maxmemoryBytes"].is_u64(),
+        "{said}{written}"
+    );
+    assert!(written.contains("kubectl -n NAMESPACE exec"), "{written}");
+}
+
+#[test]
 fn a_run_that_was_to_bound_a_server_fails_only_while_that_has_no_bound() {
     let Some(repository) = open(&list_ordinary_charts()[0]) else { return };
     let codes = [

@@ -107,7 +107,7 @@ fn fleet_audit_lists_crashing_servers_first() {
 
     let text = audit_when_settled(&node, &["audit", "-A", "--live"]);
     // The order of these three depends on which is between two restarts.
-    let mut rows: Vec<&str> = text.lines().skip(1).take(3).collect();
+    let mut rows: Vec<&str> = text.lines().skip(3).take(3).collect();
     rows.sort_unstable();
     let happened = text.split_once("What has happened").unwrap().1;
     for (row, name) in rows.iter().zip(["probed", "typo", "wiki"]) {

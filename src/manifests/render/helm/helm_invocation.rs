@@ -306,6 +306,7 @@ impl HelmInvocation {
         origin: RenderingOrigin,
     ) -> ManifestSet {
         let mut set = ManifestSet::from_rendered_output(rendering, origin, Some(&self.namespace));
+        set.facts.is_helm_release = true;
         let Some(common) = &self.common_metadata else { return set };
         let mut metadata = common.value.as_object().cloned().unwrap_or_default();
         metadata.retain(|key, value| (key == "labels" || key == "annotations") && value.is_object());

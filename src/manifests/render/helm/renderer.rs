@@ -388,7 +388,6 @@ impl<'a> HelmRenderer<'a> {
         set.facts.undefined_variables.clone_from(&job.release.undefined_variables);
         let is_guessed = job.release.installer.is_none() && invocation.release == invocation.chart.name();
         set.facts.guessed_name = is_guessed.then(|| invocation.release.clone());
-        set.facts.is_helm_release = true;
         set.facts.has_hidden_variables = job.release.has_hidden_variables;
         if let Some(installer) = &job.release.installer
             && is_argo_deployed_redis_using_rendered_secret(&installer.value, &set)

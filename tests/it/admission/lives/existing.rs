@@ -92,7 +92,7 @@ fn existing_statefulset_gets_maxmemory_according_to_maxmemory_existing() {
         assert_eq!(given, after, "{existing} {before:?}");
         if after.is_empty() && before.is_empty() {
             let first = &verdict.warnings[0];
-            assert!(first.contains("may hold data") && first.contains("`plimsoll adopt statefulset/cache"), "{first}");
+            assert!(first.contains("may hold data") && first.contains("`plimsoll adopt sts/cache"), "{first}");
         } else if after.is_empty() {
             let why = if before == HIGHER { "it had 230mb" } else { "it may already hold data" };
             says_why(&verdict, &format!("or run `plimsoll adopt`; not applied: {why}"));

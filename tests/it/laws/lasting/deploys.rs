@@ -68,10 +68,7 @@ fn stuck_rollback_says_that_the_adoption_stays_and_how_to_end_it() {
     site.set_ready_pods(0);
     let warnings = site.undo().warnings.join("\n");
     assert!(warnings.starts_with("Plimsoll: cart is still adopted, so its Pods get maxmemory 116mb"), "{warnings}");
-    assert!(
-        warnings.contains("--undo`")
-            && warnings.contains("kubectl annotate statefulset/cart -n shop plimsoll.dev/adopt-")
-    );
+    assert!(warnings.contains("--undo`") && warnings.contains("kubectl annotate sts/cart -n shop plimsoll.dev/adopt-"));
 }
 
 #[test]

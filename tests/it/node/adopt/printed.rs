@@ -128,7 +128,7 @@ fn give_memory_without_a_restart(shop: &Shop) {
     let runs = read_field(shop, "run_id");
     assert!(!shop.fill("pages", "more", 3000));
     let too_large = shop.shell("plimsoll adopt deploy/pages -n shop --memory 900Gi --apply --now --yes").stdout;
-    assert!(too_large.contains("rules out a limit of 900Gi") && !shop.fill("pages", "newer", 100), "{too_large}");
+    assert!(too_large.contains("adds no limit of 900Gi") && !shop.fill("pages", "newer", 100), "{too_large}");
     follow(shop, &shop.shell("plimsoll audit deploy/pages -n shop --live").stdout, "--memory");
     assert!(shop.fill("pages", "newer", 100));
     assert_eq!(read_field(shop, "run_id"), runs);

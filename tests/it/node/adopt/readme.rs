@@ -71,15 +71,15 @@ fn steps_of_the_readme_bound_new_and_running_servers() {
         assert!(before[pod]["maxmemory"] == "0" && info["maxmemory"] != "0", "{pod}");
         assert_eq!(info["run_id"] != before[pod]["run_id"], pod == "orders-0", "the restart of {pod}");
     }
-    follow(&shop, &summary, "restart statefulset/jobs");
+    follow(&shop, &summary, "restart sts/jobs");
     for (pod, info) in shop.await_servers() {
         assert_eq!(info["maxmemory"], bounded[&pod]["maxmemory"], "{pod}");
     }
     for name in shop.names {
         shop.assert_lost_nothing(name);
     }
-    follow(&shop, &summary, "restart deployment/baskets");
-    follow(&shop, &summary, "restart deployment/pages");
+    follow(&shop, &summary, "restart deploy/baskets");
+    follow(&shop, &summary, "restart deploy/pages");
     shop.deploy();
     shop.assert_lost_nothing("baskets");
     let summary = shop.shell("cd ../empty; plimsoll adopt -A").done();
