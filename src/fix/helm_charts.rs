@@ -24,7 +24,7 @@ pub(super) fn fix_releases_including_overlay_charts(
     });
     let count = project.renderings.len();
     project.add_releases_for_overlay_charts();
-    let outcome = fix_releases(project, &editable_files, &[], policies, selection);
+    let outcome = fix_releases(project, &editable_files, None, policies, selection);
     let edits =
         outcome.files.iter().filter_map(|file| Some((fs::canonicalize(&*file.name).ok()?, file.new_text.clone())));
     project.remove_chart_releases_and_rebuild_overlays(count, edits.collect());

@@ -48,7 +48,7 @@ pub(crate) fn refuse_commands_that_write_nothing(
             later.add_rules_of_resize();
         }
         let rehearsed =
-            fix_releases(project, editable_files, &outcome.files, resized.as_ref().unwrap_or(policies), &later);
+            fix_releases(project, editable_files, Some(&outcome.files), resized.as_ref().unwrap_or(policies), &later);
         for server in servers {
             let Some(run) = outcome.next_runs.0.get_mut(&server) else { continue };
             let mut own = rehearsed.applied.iter().filter(|fix| fix.file == server.source);

@@ -34,12 +34,12 @@ use crate::rules::Edit;
 use crate::workload::HelmValueEdit;
 
 /// Computes the edited values files and templates, without writing to disk, and replaces the affected renderings in
-/// `project`. `editable_paths` contains the canonical paths of the files that may be edited, and `edited` has the
-/// edits that the renderings already show.
+/// `project`. `editable_paths` contains the canonical paths of the files that may be edited. A rehearsal starts from
+/// the edits that the renderings already show, and leaves the renderings as they are.
 pub(crate) fn fix_releases(
     project: &mut Project,
     editable_paths: &BTreeSet<PathBuf>,
-    edited: &[EditedFile],
+    rehearses_after: Option<&[EditedFile]>,
     policies: &Policies,
     selection: &FixSelection,
 ) -> FixRunOutcome {
@@ -57,7 +57,7 @@ pub(crate) fn fix_releases(
     }
     project.releases.add_hypothetical_releases_of_local_charts();
     let files = SourceFileCache::new(editable_paths);
-    progress.drafts = files.start_drafts(edited);
+    progress.drafts = files.start_drafts(rehearses_after.unwrap_or_default());
     let prover = EditVerifier::new(&project.releases, &files, policies, selection);
     let (mut made, searches) =
         search_edits_for_all_releases(&prover, &mut progress, rendered.keys().copied().collect());
@@ -93,13 +93,12 @@ pub(crate) fn fix_releases(
         let withheld = list_changes_withheld_as_harmful(search, &progress, *index);
         record_withheld_changes(&mut outcome, withheld, anchor, selection);
         outcome.unrecommended_fixes.extend(list_fixes_blocked_by_ignored_resources(&prover, &progress, *index));
-        let release = project.releases.list().get(*index);
-        outcome
-            .unwritten
-            .extend(release.and_then(|release| report_unwritten_fixes(release, search, &progress, *index)));
+        let Some(release) = project.releases.list().get(*index) else { continue };
+        outcome.unwritten.extend(report_unwritten_fixes(release, search, &progress, *index));
     }
     ask_to_annotate_releases(&mut outcome.applied, &annotations);
-    replace_changed_renderings(&mut project.renderings, progress.changed_renderings, &rendered);
+    let changed = if rehearses_after.is_some() { BTreeMap::new() } else { progress.changed_renderings };
+    replace_changed_renderings(&mut project.renderings, changed, &rendered);
     outcome
 }
 

@@ -14,7 +14,10 @@ fn audit(options: &str) -> String {
 fn first_screen_of_an_audit_names_the_worst_server_and_its_step() {
     let text = audit("");
     let screen: Vec<&str> = text.lines().take(24).collect();
-    assert!(screen[0].starts_with("RISK") && screen[1].contains("sts/cart"), "{text}");
+    assert!(
+        screen[0].ends_with("bounded for good.") && screen[2].starts_with("RISK") && screen[3].contains("sts/cart"),
+        "{text}"
+    );
     let step = screen.iter().position(|line| line.starts_with("  1. ")).expect(&text);
     assert!(screen[..step].contains(&"What has happened") && screen[step + 1].contains("sts/cart -n shop"), "{text}");
     let finding = "high    maxmemory-missing";

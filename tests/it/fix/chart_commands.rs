@@ -110,6 +110,15 @@ fn a_command_names_the_size_if_the_chart_needs_that_for_a_first_limit() {
 }
 
 #[test]
+fn each_server_of_one_chart_keeps_its_command() {
+    let mut files = build_chart(&format!("        - name: redis\n          image: redis:7.4.1\n{LIMIT_IN_VALUES}"));
+    let other = files[2].1.replace("{name: redis}", "{name: jobs}").replace(LIMIT_IN_VALUES, "");
+    files.push(("templates/jobs.yaml".to_owned(), other));
+    // The third command is for a chart that nobody has installed yet.
+    assert!(follow_printed_commands(&files).len() == 3 || open(&files).is_none());
+}
+
+#[test]
 fn a_run_that_was_to_bound_a_server_fails_only_while_that_has_no_bound() {
     let Some(repository) = open(&list_ordinary_charts()[0]) else { return };
     let codes = [

@@ -35,7 +35,8 @@ fn large_memory_change_needs_a_flag_for_files_but_not_for_stdin() {
         let Some(answer) = edits_marked("fix::a_large_step", &format!(". {rules}"), &[("a.yaml", &before)]) else {
             return;
         };
-        assert!(answer.code == 0 && answer.out.contains(said), "{}", answer.out);
+        // The run fails if the limit that it was to write is still missing.
+        assert!(answer.code == i32::from(!before.contains("limits")) && answer.out.contains(said), "{}", answer.out);
         for consent in ["--unsafe", &format!("--memory {size}")] {
             edits_marked("fix::a_large_step", &format!(". {rules} {consent}"), &[("a.yaml", &marked)]);
         }

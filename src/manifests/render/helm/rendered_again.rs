@@ -339,6 +339,9 @@ impl HelmReleases {
     /// Adds the releases that a script might install from the repository's charts: one for each values file beside a
     /// chart that no release uses, and one with the default values if this run used other values.
     pub(crate) fn add_hypothetical_releases_of_local_charts(&mut self) {
+        if self.all.iter().any(|release| release.is_assumed) {
+            return;
+        }
         let (mut assumed, mut visited) = (Vec::new(), BTreeSet::new());
         let (mut used_files, mut charts) = (BTreeSet::new(), BTreeSet::new());
         for [files, folders] in self.all.iter().map(HelmRelease::list_values_files_and_chart_folders) {

@@ -32,7 +32,7 @@ fn fix_restarts_each_server_once_and_loses_no_write() {
         assert_eq!(runs.len() - shop.names.len(), restarts, "restarts after {command}: {printed}");
         printed
     };
-    run_and_deploy("plimsoll fix . --workload baskets", 0);
+    run_and_deploy("plimsoll fix . --workload baskets; test $? = 1", 0);
     let printed = run_and_deploy("plimsoll fix . --suggested", 0);
 
     run_and_deploy(find_command(&printed, "--workload jobs"), 1);
