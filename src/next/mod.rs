@@ -1,6 +1,6 @@
 //! Says what a running server needs next, until it has a limit and a maxmemory that survive a restart.
 //!
-//! `adopt` and the audit each describe a server as a [`Situation`]. From that alone, [`choose`] gives the [`Step`].
+//! `adopt` and the audit each describe a server as a [`Situation`]. From that alone, [`choose()`] gives the [`Step`].
 
 mod change;
 mod choose;
